@@ -34,6 +34,7 @@ jobs:
           - codecs
           - fuzz
           - clients
+          - advice
           - templates
           - guides
           - java

@@ -361,6 +361,10 @@ export interface Finding {
   readonly evidence: string;
   /** The code to use, in the spelling of the client's library. Empty if no setting helps. */
   readonly setting: string;
+  /** For the Java client: the same in Spring Boot's properties. */
+  readonly spring: string;
+  /** The record at which a group is stuck. */
+  readonly record: { readonly topic: string; readonly partition: number; readonly offset: number } | null;
   readonly note: string;
   /** The path of a lesson, relative to the simulator. */
   readonly lesson: string;

@@ -102,6 +102,24 @@ for (const host of Object.keys(HOSTS)) {
     assert.equal((await send(fields.http, 'POST /reset', {})).status, 401);
   });
 
+  test(`${host}: a request for a lag waits for the commits that are in progress`, async (context) => {
+    const { fields, stop } = await startHost(
+      host,
+      '--port 0 --http 0 --http-auth a:b --brokers 2 --topic a:2'.split(' '),
+    );
+    context.after(stop);
+    const call = (line, body) => send(fields.http, line, { Authorization: `Basic ${btoa('a:b')}` }, body);
+    await call('POST /actions', 'reset-offsets group=billing topic=a offset=0');
+    for (const node of [1, 2]) await call('POST /actions', `slow-disk node=${node} latency=20ms`);
+    await call('POST /actions', 'add-producer name=shop topic=a rate=100 transactional-id=shop transaction-records=1');
+    let lag = 0;
+    while (lag < 5) {
+      const { status, body } = await call('GET /lag/billing');
+      assert.equal(status, 200, body);
+      lag = JSON.parse(body).partitions.reduce((sum, partition) => sum + partition.lag, 0);
+    }
+  });
+
   test(`${host}: those paths neither bypass ACLs nor delete files`, async (context) => {
     const cases = [
       ['--user alice:secret --acls', ['POST /reset', 'GET /records/a/0', 'GET /lag/a', 'GET /advice'], 403],
@@ -194,3 +212,60 @@ test('advice finds a topic name that differs only in case', async (context) => {
   const titles = (await shore.advice()).map(({ title }) => title);
   assert.deepEqual(titles, ['billing subscribes to Orders, but billing writes to orders']);
 });
+
+const MINUTES = 60_000;
+const failOn = (value) => (message) => assert.notEqual(`${message.value}`, value);
+
+/** `handle` gets each record. By default, `orders` gets two per second, whose values count from 0. */
+const SERVICES = [
+  { name: 'a correct consumer' },
+  { name: 'a handler that fails', handle: failOn('30'), expected: ['billing is stuck at offset 30 of orders-0'] },
+  { name: 'no commits', run: { autoCommit: false }, expected: ['billing reads, but does not commit'] },
+  {
+    name: 'a slow handler',
+    millis: 700,
+    run: { autoCommitInterval: 5000 },
+    expected: ['The lag of billing keeps growing'],
+  },
+  { name: 'a consumer that catches up', backlog: 1000, millis: 300 },
+  {
+    name: 'a consumer that catches up with frequent commits',
+    backlog: 1000,
+    millis: 300,
+    run: { autoCommitInterval: 5000 },
+  },
+  { name: 'the back-off of a retry topic', topic: 'orders-retry-1', handle: failOn('30') },
+  { name: 'a mistyped topic', alsoTo: 'ordres', expected: ['shop writes to ordres, but there is also orders'] },
+  { name: 'numbered topics', topic: 'orders-1', alsoTo: 'orders-2' },
+];
+
+for (const { name, topic = 'orders', backlog = 0, millis = 0, handle, run, alsoTo, expected = [] } of SERVICES) {
+  test(`advice about ${name}`, async (context) => {
+    const shore = await KafkaShore.create({ clock: 'auto' });
+    context.after(() => shore.close());
+    await shore.createTopic(topic);
+    const producer = shore.kafka({ clientId: 'shop', logLevel: 0 }).producer();
+    await producer.connect();
+    if (backlog) await producer.send({ topic, messages: Array(backlog).fill({ value: 'old' }) });
+    const consumer = shore.kafka({ clientId: 'biller', logLevel: 0 }).consumer({ groupId: 'billing' });
+    await consumer.connect();
+    await consumer.subscribe({ topic, fromBeginning: true });
+    const eachMessage = async ({ message, heartbeat }) => {
+      handle?.(message);
+      await shore.sleep(millis);
+      await heartbeat();
+    };
+    await consumer.run({ ...run, eachMessage });
+    for (let number = 0; number * 500 < 2.5 * MINUTES; number += 1) {
+      await producer.send({ topic, messages: [{ value: `${number}` }] });
+      if (alsoTo && number % 20 === 0) await producer.send({ topic: alsoTo, messages: [{ value: 'lost' }] });
+      await shore.sleep(500);
+    }
+    // A handler that fails also restarts its consumer.
+    const findings = (await shore.advice()).filter(({ check }) => !(handle && check === 'repeated-rebalances'));
+    assert.deepEqual(
+      findings.map(({ title }) => title),
+      expected,
+    );
+  });
+}

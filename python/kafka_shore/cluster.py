@@ -295,8 +295,12 @@ class Finding:
     evidence: str
     setting: str
     """The code to use, in the spelling of the client's library. Empty if no setting helps."""
+    spring: str
+    """For the Java client: the same in Spring Boot's properties."""
     note: str
     lesson: str
+    record: Mapping[str, str | int] | None
+    """The `topic`, `partition` and `offset` of the record at which a group is stuck."""
     resolved: bool
     """The mistake has happened, but has stopped."""
 

@@ -7,6 +7,7 @@ use gloo::timers::callback::Timeout;
 use gloo::timers::future::TimeoutFuture;
 use shore_lesson::UnexplainedTerms;
 use shore_page::protocol::{FromWorker, ProjectUpdate, Start, ToWorker};
+use shore_page::state::record_tools::TopicFormats;
 use shore_page::state::{App, Filter, FlowState, Msg, Source, Tab, WorkerState};
 use yew::prelude::*;
 
@@ -35,6 +36,8 @@ use super::workspace::workspace;
 
 /// The number of events in one announcement for screen readers.
 const MAX_ANNOUNCED: usize = 3;
+
+const FORMATS_KEY: &str = "kafka-shore formats";
 
 /// The part of the cluster that the page shows. Switching views does not affect the cluster.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -74,6 +77,7 @@ pub fn Page(props: &PageProps) -> Html {
             filter: Filter { range_seconds: source.has_real_load().then_some(300), ..Filter::default() },
             flow: Rc::new(flow),
             notes: Rc::new(notes),
+            formats: Rc::new(TopicFormats::parse(&browser::load(FORMATS_KEY).unwrap_or_default())),
             is_drawer_closed: props.lesson.is_some(),
             ..App::default()
         })
@@ -120,6 +124,9 @@ pub fn Page(props: &PageProps) -> Html {
     use_comparison(&ui, &state.0, &props.start);
     use_metrics_report(&ui, &state.0);
     use_worker_settings(&ui, &state.0);
+    use_effect_with(state.0.formats.clone(), |formats| {
+        browser::store(FORMATS_KEY, Some(&*formats.to_text()).filter(|text| !text.is_empty()));
+    });
 
     let app = &state.0;
     let is_running = app.worker_state == WorkerState::Running;

@@ -33,6 +33,13 @@ pub fn now_millis() -> f64 {
     window().performance().map_or(0.0, |performance| performance.now())
 }
 
+/// Reads a time in UTC such as `2026-01-01 12:30`, as milliseconds since 1970.
+pub fn parse_time(text: &str) -> Option<i64> {
+    let time = text.trim().trim_end_matches("UTC").trim_end_matches('Z').trim().replacen(' ', "T", 1);
+    let time = if time.contains('T') { time } else { format!("{time}T00:00") };
+    Some(js_sys::Date::parse(&format!("{time}Z"))).filter(|millis| !millis.is_nan()).map(|millis| millis as i64)
+}
+
 pub fn prefers_reduced_motion() -> bool {
     matches_media("(prefers-reduced-motion: reduce)")
 }

@@ -8,6 +8,7 @@ use shore_sim::{Action, AdminAction, ClientSpec};
 use shore_view::message::Query;
 use yew::prelude::*;
 
+use super::browser;
 use super::live::{self, source};
 use super::worker_link::WorkerLink;
 
@@ -86,6 +87,17 @@ impl Ui {
     /// Shows a toast.
     pub fn notify(&self, text: &str, is_error: bool) {
         self.send(Msg::Notify { text: text.into(), is_error });
+    }
+
+    /// Copies a text to the clipboard, and says in a toast whether that has worked.
+    pub fn copy(&self, text: String) {
+        let ui = self.clone();
+        wasm_bindgen_futures::spawn_local(async move {
+            match browser::copy_to_clipboard(&text).await {
+                true => ui.notify("Copied", false),
+                false => ui.notify("Clipboard access was denied. Select the text and copy it.", true),
+            }
+        });
     }
 
     /// Selects an item and shows it in the panel.

@@ -9,6 +9,7 @@ use shore_view::text;
 use yew::prelude::*;
 
 use super::context::Ui;
+use super::live;
 
 /// One of several buttons that choose a view.
 pub fn view_button(ui: &Ui, label: &str, is_pressed: bool, message: Msg) -> Html {
@@ -28,7 +29,7 @@ pub fn slim_button(label: &'static str, onclick: Callback<MouseEvent>) -> Html {
 /// The name of an item, as a button that shows the item in the panel.
 pub fn select_button(ui: &Ui, name: impl Into<AttrValue>, selection: Selection) -> Html {
     let name: AttrValue = name.into();
-    html! { <button class="button plain slim" onclick={ui.on_select(selection)}>{ name }</button> }
+    html! { <button class="button plain slim" onclick={ui.on_select(selection)}>{ live::name(&name) }</button> }
 }
 
 /// A bold number on a card. The `suffix` begins with a space.

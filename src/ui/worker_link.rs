@@ -1,6 +1,7 @@
 //! Starts the worker that runs the cluster, exchanges messages with it, and restarts it after a crash.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};
 
 use js_sys::{Array, ArrayBuffer, Uint8Array};
@@ -8,9 +9,10 @@ use js_sys::{Array, ArrayBuffer, Uint8Array};
 use shore_page::protocol::{Command, FromWorker, ProjectCommand, Start, ToWorker};
 use shore_page::state::{Msg, Source, WorkerState};
 use shore_sim::Action;
-use shore_view::message::{Query, decode, encode};
+use shore_view::message::{Details, Query, RecordPage, decode, encode};
 use wasm_bindgen::prelude::*;
 use web_sys::{ErrorEvent, Event, MessageEvent, Worker};
+use yew::platform::pinned::oneshot;
 
 use super::browser;
 use super::editor;
@@ -21,6 +23,8 @@ use super::projects;
 
 /// The maximum number of automatic restarts after crashes. Only the visitor can start the cluster after that.
 const MAX_RESTARTS: u32 = 3;
+
+const INTERRUPTED: &str = "The connection to the cluster was interrupted.";
 
 thread_local! {
     /// The Sandbox, while the visitor is in a lesson. Its worker keeps the clock, the branches and the faults.
@@ -39,6 +43,8 @@ pub struct WorkerLink {
     other_tabs: Option<OtherTabs>,
     /// The visitor has asked for the cluster of another tab.
     is_taking_over: Cell<bool>,
+    /// Where the responses to [`Self::ask`] and [`Self::execute`] go, by their ids.
+    awaited: RefCell<BTreeMap<u32, oneshot::Sender<FromWorker>>>,
 }
 
 struct RunningWorker {
@@ -115,6 +121,7 @@ impl WorkerLink {
                 }
             }),
             is_taking_over: Cell::new(false),
+            awaited: RefCell::default(),
         })
     }
 
@@ -213,6 +220,37 @@ impl WorkerLink {
         let id = self.allocate_id();
         self.send(&ToWorker::Query { id, query });
         id
+    }
+
+    /// Like [`Self::query`], but the result goes to the caller, and not to the page's state.
+    pub async fn ask(&self, query: Query) -> Result<Details, String> {
+        match self.response_to(self.query(query)).await? {
+            FromWorker::Details { details, .. } => Ok(*details),
+            _ => Err(INTERRUPTED.to_owned()),
+        }
+    }
+
+    /// Fails if any of the records cannot be read.
+    pub async fn ask_for_records(&self, query: Query) -> Result<RecordPage, String> {
+        match self.ask(query).await? {
+            Details::Records(RecordPage { error: Some(error), .. }) => Err(error.to_string()),
+            Details::Records(page) if !page.ends.is_empty() => Ok(page),
+            _ => Err("No running broker knows this topic.".to_owned()),
+        }
+    }
+
+    /// Like [`Self::command`], but the result goes to the caller.
+    pub async fn execute(&self, command: Command) -> Result<(), String> {
+        match self.response_to(self.command(command)).await? {
+            FromWorker::CommandResult { result, .. } => result.map(drop).map_err(|error| error.text.to_string()),
+            _ => Err(INTERRUPTED.to_owned()),
+        }
+    }
+
+    async fn response_to(&self, id: u32) -> Result<FromWorker, String> {
+        let (sender, receiver) = oneshot::channel();
+        self.awaited.borrow_mut().insert(id, sender);
+        receiver.await.map_err(|_| INTERRUPTED.to_owned())
     }
 
     pub fn send(&self, message: &ToWorker) {
@@ -372,7 +410,22 @@ impl WorkerLink {
 
     /// Queues a message for the page, after those that the worker has already sent.
     pub fn deliver(&self, message: Msg) {
-        (self.on_message.borrow())(message);
+        let mut awaited = self.awaited.borrow_mut();
+        let sender = match &message {
+            Msg::FromWorker(FromWorker::Details { id, .. } | FromWorker::CommandResult { id, .. }) => {
+                awaited.remove(id)
+            }
+            Msg::FromWorker(FromWorker::Crashed { .. }) | Msg::WorkerState(_) => {
+                awaited.clear();
+                None
+            }
+            _ => None,
+        };
+        drop(awaited);
+        match (sender, message) {
+            (Some(sender), Msg::FromWorker(response)) => _ = sender.send(response),
+            (_, message) => (self.on_message.borrow())(message),
+        }
     }
 
     fn allocate_id(&self) -> u32 {

@@ -16,7 +16,7 @@ use super::figure::figure;
 use super::flow::FlowView;
 use super::learn::LessonColumn;
 use super::learn::challenge::{pane_tabs, system_card};
-use super::live::{self, connect::ConnectCard};
+use super::live::{self, connect::ConnectCard, overview::Overview};
 use super::motion::Motion;
 use super::panel::Panel;
 use super::schemas::schemas;
@@ -51,8 +51,9 @@ pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html
         lesson.is_some().then_some("in-lesson"),
         shows_editor.then_some("with-editor"),
         app.selection.is_some().then_some("with-panel"),
-        (app.flow.is_shown && shows_stage).then_some("with-flow")
+        ((app.flow.is_shown || app.shows_overview()) && shows_stage).then_some("with-flow")
     );
+    let has_legend = lesson.is_none() && shows_stage && !shows_editor && !app.shows_overview();
     let shared_app = Rc::new(app.clone());
     // Yew matches children from the last one. If their number changed, the editor would lose the focus.
     html! {
@@ -85,7 +86,7 @@ pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html
                     <LessonColumn {name} app={shared_app.clone()} start={props.start.clone()} />
                 }
                 { splitter("panel", "vertical", app.selection.is_some()) }
-                <Panel app={shared_app} has_legend={lesson.is_none() && shows_stage && !shows_editor} />
+                <Panel app={shared_app} {has_legend} />
             </div>
         </main>
     }
@@ -121,6 +122,8 @@ fn stage(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
             }
             if let Some(shown) = app.figure().filter(|_| !app.hides_figure) {
                 { figure(ui, app, shown) }
+            } else if app.shows_overview() {
+                <Overview screen={screen.clone()} />
             } else if app.flow.is_shown {
                 <FlowView state={app.flow.clone()} {is_running} />
             } else {

@@ -1,6 +1,8 @@
 // Installs and starts the programs of this folder. They are installed below target/clients.
 import { spawn } from 'node:child_process';
-import { cpSync, readdirSync } from 'node:fs';
+import { once } from 'node:events';
+import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { SHORE, TARGET } from '../oracle/brokers.mjs';
@@ -56,7 +58,11 @@ export const PYTHON = {
 /** @type {Toolchain} */
 export const GO = {
   needs: ['go'],
-  files: ['go.mod', 'go.sum', 'failover/main.go', 'faults/main.go', 'lifecycle/main.go', 'transactions/main.go'],
+  files: [
+    'go.mod',
+    'go.sum',
+    ...['defaults', 'failover', 'faults', 'lifecycle', 'transactions'].map((name) => `${name}/main.go`),
+  ],
   install: (installDir) => run(installDir, 'go', ['build', '-o', 'bin/', './...']),
   command: (installDir, program) => [join(installDir, 'bin', dirname(program).split('/').at(-1))],
 };
@@ -85,6 +91,20 @@ export const JAVA = {
   ],
 };
 
+/** These make the JVM start faster. */
+export const JVM_OPTIONS = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'];
+
+/** @type {Toolchain} */
+export const SPRING = {
+  needs: JAVA.needs,
+  files: ['pom.xml', 'Shop.java'],
+  install(installDir) {
+    run(installDir, 'mvn', ['-q', '-B', 'dependency:copy-dependencies', '-DoutputDirectory=lib']);
+    run(installDir, 'javac', ['-parameters', '-cp', 'lib/*', '-d', 'classes', 'Shop.java']);
+  },
+  command: (installDir) => ['java', ...JVM_OPTIONS, '-cp', `${installDir}/classes:${installDir}/lib/*`, 'shop.Shop'],
+};
+
 const installDirOf = (program) => join(TARGET, 'clients', program.split('/')[0]);
 
 /** Installs what all clients in the folder of `program` need. */
@@ -107,4 +127,28 @@ export function startClient([toolchain, program, args = () => []], variables) {
   const [command, ...options] = toolchain.command(installDir, join(HERE, program));
   const own = { CLIENT_HOME: installDir, KEYS: join(HERE, 'keys.json'), SHORE, PYTHONPATH: join(HERE, '../../python') };
   return spawn(command, [...options, ...args()], { env: { ...process.env, ...own, ...variables } });
+}
+
+/** Starts a program that runs until it is killed, and waits until it prints `ready`. STATE is a folder for its files. */
+export async function startService(client, variables) {
+  const state = mkdtempSync(join(tmpdir(), 'shore-service-'));
+  const child = startClient(client, { STATE: state, ...variables });
+  const closed = once(child, 'close');
+  let output = '';
+  await new Promise((resolve, reject) => {
+    const read = (chunk) => {
+      output = `${output}${chunk}`.slice(-10_000);
+      if (/^ready$/m.test(output)) resolve();
+    };
+    child.stdout.on('data', read);
+    child.stderr.on('data', read);
+    closed.then(() => reject(new Error(`${client[1]} has ended:\n${output}`)), reject);
+  });
+  return {
+    async stop() {
+      child.kill('SIGKILL');
+      await closed;
+      rmSync(state, { recursive: true });
+    },
+  };
 }

@@ -8,11 +8,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { HOSTS, startHost } from '../../js/test/serve.mjs';
-import { install, JAVA, NODE, PYTHON, startClient } from '../clients/toolchains.mjs';
+import { install, JAVA, NODE, PYTHON, SPRING, startClient, startService } from '../clients/toolchains.mjs';
 import { freePort } from '../oracle/brokers.mjs';
 import { assertAccessible } from './appearance.mjs';
 import { test as base, PAGE_FOLDER, takePicture } from './fixtures.mjs';
-import { assertInSight } from './layout.mjs';
+import { assertInSight, assertLayout } from './layout.mjs';
 import {
   assigned,
   card,
@@ -53,6 +53,11 @@ const test = base.extend({
         const host = await startHost(name, options.split(' '), { SHORE_PAGE: PAGE_FOLDER, HOME: home });
         stops.unshift(host.stop);
         return host;
+      },
+      async spring({ bootstrap }, faults) {
+        install([SPRING, 'spring/Shop.java']);
+        const service = await startService([SPRING, 'spring/Shop.java'], { BOOTSTRAP: bootstrap, FAULTS: faults });
+        stops.unshift(service.stop);
       },
       shop(name, { bootstrap }) {
         install(SHOPS[name].client);
@@ -121,7 +126,7 @@ for (const [host, name, details] of [
         .first()
         .waitFor();
       await page.getByRole('tab', { name: /^Advice/ }).click();
-      await page.getByText('13 passed checks').waitFor();
+      await page.getByText('17 passed checks').waitFor();
       await assertInSight(tape(page, 'orders-1'), 'the stage above empty advice');
 
       await showTab(page, 'Records');
@@ -145,7 +150,7 @@ for (const [host, name, details] of [
       await send(1);
       await untilEqual(() => committed(page), isIdempotent ? 31 : 32);
       await page.getByRole('tab', { name: /^Advice/ }).click();
-      await page.getByText(isIdempotent ? '13 passed checks' : 'Retries of shop wrote 1 record twice').waitFor();
+      await page.getByText(isIdempotent ? '17 passed checks' : 'Retries of shop wrote 1 record twice').waitFor();
     },
   );
 }
@@ -224,6 +229,40 @@ test('a test shows its cluster, without markers and compacted records in the lag
     await page.close();
     await shore.close();
   }
+});
+
+test('the first screen shows what a Spring service does, and where it is stuck', LONG, async ({ page, processes }) => {
+  test.slow();
+  const broker = await processes.host('native', '--port 0 --ui');
+  await page.setViewportSize({ width: 1366, height: 768 });
+  await page.goto(broker.fields.ui);
+  await processes.spring(broker, 'stuck');
+  const stuck = page.getByRole('button', { name: /^inventory stuck lag/ });
+  await stuck.waitFor({ timeout: 120_000 });
+  const row = (name) => page.getByRole('row').filter({ has: page.getByRole('rowheader', { name }) });
+  assert.match(await row(/^shop.orders.created/).innerText(), /4 topics.*\d dead letter.*billing.*order-analytics/s);
+  assert.match(await row(/^order-analytics/).innerText(), /4 internal topics/);
+  assert.match(await row(/^shop.payments/).innerText(), /^shop-service-producer-\*\s+shop.payments.completed/);
+  assert.equal(await page.locator('.service tbody tr').count(), 9);
+  await assertInSight(page.locator('.service tbody tr, .service-findings li'), 'the overview');
+  await assertLayout(page, 'the overview');
+  await assertAccessible(page, 'the overview');
+  await takePicture(page, 'live-overview');
+  await page.getByRole('button', { name: 'Show the record' }).click();
+  await panel(page).getByText('two', { exact: true }).waitFor();
+  await page.keyboard.press('Escape');
+
+  await toolbar(page).getByRole('button', { name: 'Brokers' }).click();
+  await page.getByRole('button', { name: 'Show shop.orders.created', exact: true }).click();
+  await group(page, 'order-analytics').getByRole('article').getByText('2 threads').waitFor();
+  const heights = await page.locator('.real-name:visible').evaluateAll((names) => names.map((it) => it.offsetHeight));
+  assert.ok(heights.length > 30 && Math.max(...heights) < 24, `each name takes one line: ${heights}`);
+  await assertInSight(page.locator('.producers .client:visible'), 'the producers');
+  await assertLayout(page, 'the brokers');
+  await takePicture(page, 'live-brokers');
+  await toolbar(page).getByRole('button', { name: 'Flow' }).click();
+  await assertInSight(page.locator('.flow').getByRole('button', { name: 'billing', exact: true }), 'Flow');
+  await takePicture(page, 'live-flow');
 });
 
 test('one command opens a failed run of explore', LONG, async ({ page }) => {

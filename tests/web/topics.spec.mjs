@@ -118,9 +118,9 @@ test('records can be found, opened and followed', { tag: '@long' }, async ({ pag
 
   await record(page, 0).click();
   assert.match(await panel(page).locator('pre').nth(1).innerText(), /^\{\n {2}"to": "reader",\n/);
-  await panel(page).getByRole('button', { name: 'Hex' }).click();
+  await panel(page).getByLabel('Read values as').selectOption('Hex');
   await panel(page).getByText('7b 22 74 6f').waitFor();
-  await panel(page).getByRole('button', { name: 'Text' }).click();
+  await panel(page).getByLabel('Read values as').selectOption('Text');
   await record(page, 3).click();
   await panel(page).getByText('The first 200 kB of 300 kB').waitFor();
   await page.keyboard.press('Escape');

@@ -215,6 +215,12 @@ pub const LONG_RUN: &[Part] = &[
         run: || native::script("tests/clients/run.mjs")?.go(),
     },
     Part {
+        name: "advice",
+        about: "Correct services in six libraries get no advice, and a Spring service with four faults gets four findings",
+        needs: &[setup::node, setup::python, setup::java, setup::go],
+        run: || native::script("tests/clients/advice.mjs")?.go(),
+    },
+    Part {
         name: "templates",
         about: "The programs that show simulated clients, with the six real libraries",
         needs: &[setup::node, setup::python, setup::java, setup::go],

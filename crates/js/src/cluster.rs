@@ -273,6 +273,9 @@ impl Cluster {
     ) -> Result<(), String> {
         let headers = headers.chunks_exact(2).map(|pair| (pair[0].clone(), pair[1].clone())).collect();
         let request = HttpRequest { method, path, headers, body: body.into() };
+        if self.with_live(|live, world| live.hold(world, number, &request)) == Ok(true) {
+            return Ok(());
+        }
         match self.with_live(|live, world| live.serve(world, &request)) {
             Ok(Some(response)) => self.with_world(|world| world.respond_http(number, response)),
             _ => self.with_world(|world| world.request_http(number, request)),
@@ -347,6 +350,10 @@ impl Cluster {
         loop {
             let Some(output) = self.state.borrow_mut().poll() else { break };
             self.deliver(output);
+        }
+        let released = self.state.borrow_mut().release_requests();
+        for (number, response) in released {
+            self.deliver(Output::Http { number, response });
         }
         let sleep = self.state.borrow_mut().prepare_sleep()?;
         Some(sleep.as_micros().div_ceil(1_000) as f64)
@@ -509,6 +516,11 @@ impl State {
             WorldOutput::ShutDown => self.outputs.push_back(Output::Stopped),
             WorldOutput::Store { .. } => unreachable!("the host executes store calls"),
         }
+    }
+
+    fn release_requests(&mut self) -> Vec<(u32, HttpResponse)> {
+        let running = self.live.as_mut().zip(self.host.as_mut());
+        running.map(|(live, host)| live.release(host.world())).unwrap_or_default()
     }
 
     fn prepare_sleep(&mut self) -> Option<Duration> {

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_base::{Duration, Instant};
+use shore_base::{Duration, Instant, SmallMap};
 
 use crate::Lag;
 use crate::shared_map::SharedMap;
@@ -83,6 +83,15 @@ impl Metrics {
             total.merge(&sum, i64::max);
         }
         total
+    }
+
+    /// The records that each topic has got.
+    pub fn written_by_topic(&self, seconds: std::ops::Range<u64>) -> SmallMap<Rc<str>, u64> {
+        let mut totals = SmallMap::new();
+        for (topic, traffic) in self.buckets_in(seconds).flatten().filter(|(_, traffic)| traffic.written > 0) {
+            *totals.entry(topic.clone()).or_default() += traffic.written;
+        }
+        totals
     }
 
     /// Like [`Traffic::written`] of all topics, without the cost of merging histograms.

@@ -103,6 +103,13 @@ impl PartitionLedger {
         (self.lag(position) - self.aborted.count_within(position..self.high_watermark)).max(0)
     }
 
+    /// The offset of the first record that a consumer gets from `position` on.
+    pub fn next_record(&self, position: i64, skips_aborted: bool) -> i64 {
+        let is_skipped =
+            |offset: &i64| self.gaps.contains(*offset) || (skips_aborted && self.aborted.contains(*offset));
+        (position.max(self.start_offset)..self.high_watermark).find(|offset| !is_skipped(offset)).unwrap_or(position)
+    }
+
     /// The records that a former leader has appended and the current one lacks, with their offsets.
     pub fn orphans(&self) -> impl Iterator<Item = (i64, RecordId)> {
         self.orphans.iter().map(|(offset, append)| (*offset, append.record))

@@ -3,13 +3,14 @@
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
+use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use percent_encoding::percent_decode_str;
 use serde::Serialize;
 use shore_app::HttpResponse;
-use shore_base::Collect;
+use shore_base::{Collect, Duration, Instant, WallTime};
 use shore_broker::txn::TransactionState;
 use shore_ledger::{Ledger, WithLedger};
 use shore_sim::World;
@@ -22,6 +23,9 @@ const RECORD_SYNTAX_BYTES: usize = 100;
 const HEADER_SYNTAX_BYTES: usize = 10;
 /// How much of its logs the broker counts for each request.
 const COUNTED_BYTES: usize = 64 << 20;
+
+/// A commit takes milliseconds, unless one of its partitions has no leader.
+const MAX_WAIT: Duration = Duration::from_secs(5);
 
 const USAGE: &str = "Use GET /records/TOPIC/PARTITION?from=OFFSET&uncommitted=true or GET /lag/GROUP.";
 
@@ -37,6 +41,42 @@ pub fn serve(world: &mut World, path_and_query: &str) -> HttpResponse {
         _ => Err(HttpResponse::error(404, USAGE)),
     };
     result.unwrap_or_else(|error| error)
+}
+
+/// A request that waits for the transactions that were committing when it arrived. A producer learns of its commit
+/// before the records and the offsets become visible, so a test would miss them.
+pub struct HeldRequest {
+    pub number: u32,
+    path: String,
+    commits: Vec<Commit>,
+    deadline: Instant,
+}
+
+/// A transactional id, and the time at which its transaction began to commit.
+type Commit = (Arc<str>, WallTime);
+
+impl HeldRequest {
+    /// `None` if no transaction is committing.
+    pub fn new(world: &World, number: u32, path: &str) -> Option<Self> {
+        let commits = pending_commits(world);
+        let deadline = world.now() + MAX_WAIT;
+        (!commits.is_empty()).then(|| Self { number, path: path.to_owned(), commits, deadline })
+    }
+
+    /// `None` while it still has to wait.
+    pub fn response(&self, world: &mut World) -> Option<HttpResponse> {
+        let Some((id, _)) = pending_commits(world).into_iter().find(|commit| self.commits.contains(commit)) else {
+            return Some(serve(world, &self.path));
+        };
+        let message = format!("The transaction of {id} cannot complete its commit. Are all brokers running?");
+        (world.now() >= self.deadline).then(|| HttpResponse::error(503, &message))
+    }
+}
+
+fn pending_commits(world: &World) -> Vec<Commit> {
+    let transactions = world.running_nodes().flat_map(|node| node.transactions());
+    let committing = transactions.filter(|transaction| transaction.state == TransactionState::PrepareCommit);
+    committing.map(|transaction| (transaction.transactional_id, transaction.last_update)).collect()
 }
 
 struct Selection {
@@ -100,9 +140,6 @@ fn read_records(world: &World, topic: &str, selection: &Selection) -> Result<Htt
     let Some((leader, log)) = partition.and_then(|partition| partition.leader_log(world, index)) else {
         return Err(HttpResponse::error(503, &format!("{topic}-{index} has no running leader.")));
     };
-    if !selection.is_uncommitted {
-        check_no_commit_is_pending(world)?;
-    }
 
     let start = selection.from.max(log.start_offset());
     let end = if selection.is_uncommitted { log.high_watermark() } else { log.last_stable_offset() };
@@ -150,15 +187,6 @@ impl Records {
     }
 }
 
-/// A producer learns of its commit before the records become visible, and a test would miss them.
-fn check_no_commit_is_pending(world: &World) -> Result<(), HttpResponse> {
-    let mut transactions = world.running_nodes().flat_map(|node| node.transactions());
-    match transactions.find(|transaction| transaction.state == TransactionState::PrepareCommit) {
-        Some(it) => Err(HttpResponse::error(503, &format!("{} is committing its transaction.", it.transactional_id))),
-        None => Ok(()),
-    }
-}
-
 #[derive(Serialize)]
 struct GroupLag {
     members: usize,
@@ -176,7 +204,6 @@ struct PartitionLag {
 
 fn read_lag(world: &mut World, id: &str) -> Result<HttpResponse, HttpResponse> {
     world.with_observer(|ledger: &mut Ledger, engine| ledger.count_records(engine, COUNTED_BYTES));
-    check_no_commit_is_pending(world)?;
     let views = world.running_nodes().flat_map(|node| node.groups()).filter(|group| *group.group == *id);
     let Some((group, ledger)) = views.max_by_key(|group| group.generation).zip(world.ledger()) else {
         return Err(HttpResponse::error(404, &format!("There is no group {id}.")));

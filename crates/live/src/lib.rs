@@ -6,7 +6,8 @@
 //!
 //! 1. It calls [`Live::start`] before the first node boots.
 //! 2. It calls [`Live::observe`] in each iteration of its event loop.
-//! 3. It offers each HTTP request to [`Live::serve`], before the world gets it.
+//! 3. It offers each HTTP request to [`Live::hold`] and then to [`Live::serve`], before the world gets it. In each
+//!    iteration, it sends the responses of [`Live::release`].
 
 mod advice;
 pub mod files;
@@ -20,6 +21,7 @@ pub use shore_view::message::Address;
 
 pub use self::advice::Advice;
 use self::advice::Advisor;
+use self::inspect::HeldRequest;
 use self::pages::Pages;
 
 /// The host name of the requests that have arrived at the page's port, with its token.
@@ -44,13 +46,14 @@ pub struct Live {
     advisor: Advisor,
     /// `None` until [`Live::enable_page`].
     pages: Option<Pages>,
+    held: Vec<HeldRequest>,
 }
 
 impl Live {
     /// Starts the live ledger of a world that has no nodes yet.
     pub fn start(world: &mut World) -> Self {
         world.keep_live_ledger();
-        Self { advisor: Advisor::default(), pages: None }
+        Self { advisor: Advisor::default(), pages: None, held: Vec::new() }
     }
 
     /// Begins to record the requests, events and metrics that only a page shows.
@@ -74,10 +77,39 @@ impl Live {
         self.advisor.advice()
     }
 
+    /// Keeps a request for records or lags, if it has to wait for a commit. Returns whether it does.
+    pub fn hold(&mut self, world: &World, number: u32, request: &HttpRequest) -> bool {
+        let is_allowed = request.address().0 == "rest" && request.method == "GET" && !world.has_authorizer();
+        if is_allowed
+            && is_inspection(request)
+            && let Some(held) = HeldRequest::new(world, number, &request.path)
+        {
+            self.held.push(held);
+            return true;
+        }
+        false
+    }
+
+    /// The responses to the held requests that need wait no longer, with the numbers of those requests.
+    pub fn release(&mut self, world: &mut World) -> Vec<(u32, HttpResponse)> {
+        let mut responses = Vec::new();
+        if !self.held.is_empty() {
+            // The lag counts the markers of the commits.
+            self.observe(world);
+        }
+        for request in std::mem::take(&mut self.held) {
+            match request.response(world) {
+                Some(response) => responses.push((request.number, response)),
+                None => self.held.push(request),
+            }
+        }
+        responses
+    }
+
     /// Responds to a request for the page, for advice, or for records or lags. Returns `None` if the request is
     /// for the world.
     pub fn serve(&mut self, world: &mut World, request: &HttpRequest) -> Option<HttpResponse> {
-        let is_inspection = matches!(request.path.split(['/', '?']).nth(1), Some("records" | "lag"));
+        let is_inspection = is_inspection(request);
         Some(match (request.address().0, request.method.as_str(), request.path.as_str()) {
             ("rest", _, path) if world.has_authorizer() && (is_inspection || path == "/advice") => {
                 HttpResponse::error(403, "This path would bypass the cluster's ACLs. Use the port of --ui instead.")
@@ -97,4 +129,8 @@ impl Live {
             _ => return None,
         })
     }
+}
+
+fn is_inspection(request: &HttpRequest) -> bool {
+    matches!(request.path.split(['/', '?']).nth(1), Some("records" | "lag"))
 }

@@ -11,7 +11,7 @@ use base64::prelude::BASE64_STANDARD;
 use shore_app::HttpResponse;
 use shore_base::{Duration, Instant, MapValues, SmallMap};
 use shore_history::timeline::{CHECK_INTERVAL, Input, Watcher};
-use shore_ledger::Ledger;
+use shore_ledger::{Ledger, RATE_WINDOW};
 use shore_sim::{Action, ActionId, ActorEvent, Event, EventKind, ParseActionError, Speed, TerminalAction, World};
 use shore_view::capture::history::{EventMarks, throughput};
 use shore_view::capture::queries::{self, Sources};
@@ -194,6 +194,7 @@ impl Pages {
             address: self.address.clone(),
             has_had_clients: ledger.live().is_some_and(|live| live.has_had_clients),
             is_counting: ledger.is_counting(),
+            topic_rates: topic_rates(ledger, now),
             findings: advisor.findings(now),
             passed_checks: advisor.passed_checks(now),
             rules: rules.map(|state| (state.name.as_str().into(), describe(state))).collect(),
@@ -212,6 +213,14 @@ impl Pages {
         let delta = session.screen.take_delta(world, &self.observer, Rc::new(history), Speed::REAL_TIME, false);
         session.messages.push(FromCluster::Delta(Box::new(delta)));
     }
+}
+
+/// The current second is not complete, so it does not count.
+fn topic_rates(ledger: &Ledger, now: Instant) -> Vec<(Rc<str>, u32)> {
+    let end = now.as_millis() / 1_000;
+    let start = end.saturating_sub(RATE_WINDOW.as_secs());
+    let rate = |records: u64| u32::try_from(records * 1_000 / (end - start).max(1)).unwrap_or(u32::MAX);
+    ledger.metrics().written_by_topic(start..end).into_iter().map(|(topic, records)| (topic, rate(records))).collect()
 }
 
 impl Session {

@@ -9,6 +9,7 @@ mod data;
 mod json;
 mod json_text;
 mod protobuf;
+mod sample;
 
 use serde::{Deserialize, Serialize};
 

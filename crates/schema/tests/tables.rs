@@ -348,3 +348,59 @@ fn read_table(name: &str) -> String {
     assert!(!text.is_empty(), "{name} is empty");
     text
 }
+
+/// A value and a part of its error, which is empty for a valid one.
+type Edit = (&'static str, &'static str);
+
+const EDITED_VALUES: [(Format, &str, &[Edit]); 3] = [
+    (
+        Format::Avro,
+        r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"long"},{"name":"next","type":["null","Order"]},
+            {"name":"state","type":{"type":"enum","name":"State","symbols":["NEW"]}},
+            {"name":"tags","type":{"type":"map","values":{"type":"array","items":"bytes"}}}]}"#,
+        &[(r#"{"id":"one"}"#, "Order.id must be a long"), ("{", "line 1 column 1")],
+    ),
+    (
+        Format::Protobuf,
+        "syntax = 'proto3'; message Order { int64 id = 1; Order next = 2; repeated string tags = 3; State state = 4;
+            map<int32, bytes> parts = 5; oneof payer { string card = 6; double cash = 7; } } enum State { NEW = 0; PAID = 1; }",
+        &[
+            (r#"{"id":"9007199254740993","state":"PAID","parts":{"1":"AA==","2":"AQ=="},"cash":0.0}"#, ""),
+            (r#"{"state":"LOST"}"#, "Order.state must be one of NEW, PAID"),
+            (r#"{"next":{"name":"a"}}"#, "Order.next.name is not in the schema"),
+            (r#"{"card":"a","cash":1}"#, "only one field of payer"),
+            (r#"{"tags":"a"}"#, "must be an array"),
+        ],
+    ),
+    (
+        Format::Json,
+        r##"{"type":"object","required":["id"],"additionalProperties":false,"properties":{"id":{"type":"integer"},
+            "next":{"$ref":"#"},"state":{"enum":["NEW"]},"tags":{"type":"array","items":{"type":["null","string"]}}}}"##,
+        &[
+            (r#"{"id":1,"tags":[null]}"#, ""),
+            ("{}", "lacks the field id"),
+            (r#"{"id":1.5}"#, r#"must have the type "integer""#),
+            (r#"{"id":1,"next":{"id":2,"name":"a"}}"#, "name in next in the value is not in the schema"),
+        ],
+    ),
+];
+
+#[test]
+fn a_sample_fits_its_schema_and_an_edited_value_is_checked() {
+    for (format, text, values) in EDITED_VALUES {
+        let schema = Schema::parse(format, text, &[]).unwrap();
+        let sample = schema.sample();
+        for (value, error) in values.iter().copied().chain([(&*sample, "")]) {
+            match schema.encode_text(value, None) {
+                Ok(payload) => {
+                    assert_eq!(error, "", "{value}");
+                    let decoded = schema.decode_text(&payload).unwrap();
+                    let again = schema.encode_text(&decoded, Some(&payload)).unwrap();
+                    assert_eq!(schema.decode(&again), schema.decode(&payload), "{value}");
+                    assert!(!value.contains("993") || decoded.contains("993"), "{decoded}");
+                }
+                Err(found) => assert!(!error.is_empty() && found.to_string().contains(error), "{value}: {found}"),
+            }
+        }
+    }
+}

@@ -13,8 +13,8 @@ mod start;
 mod world;
 
 pub use action::{
-    Action, AdminAction, ClientAction, ConnectAction, FormatName, GroupAction, RecordSpec, RegistryAction, Replicas,
-    SecurityAction, TerminalAction, configure_node, reference,
+    Action, AdminAction, ClientAction, ConnectAction, FormatName, GroupAction, RecordLine, RecordSpec, RecordsAction,
+    RegistryAction, Replicas, SecurityAction, TerminalAction, configure_node, reference,
 };
 pub use apps::ClientSpec;
 pub use apps::consumer::{CommitTime, ConsumerSpec, OnError};

@@ -15,6 +15,7 @@ pub mod capture;
 pub mod demo;
 pub mod examples;
 pub mod message;
+pub mod names;
 #[cfg(test)]
 mod test_node;
 pub mod text;

@@ -169,6 +169,14 @@ pub fn rate(milli: u32) -> String {
     }
 }
 
+/// A measured rate. Only one below 10 has a decimal place.
+pub fn records_per_second(records: f64) -> String {
+    match records {
+        0.05..9.95 => format!("{} records/s", rate((records * 10.0).round() as u32 * 100)),
+        _ => format!("{} records/s", format_number(records.round() as i64)),
+    }
+}
+
 /// A UTC date and time with milliseconds, from milliseconds since 1970.
 pub fn timestamp(millis: i64) -> String {
     format!("{} UTC", shore_base::calendar::format(millis, ' ', '.'))

@@ -20,6 +20,8 @@ export interface Actions {
   electLeader(fields: { topic: string; partition: number; unclean?: boolean }): Promise<void>;
   /** Sets the next offset that a group without members reads in each partition of a topic. -2 is the first offset, -1 the high watermark. */
   resetOffsets(fields: { group: string; topic: string; offset: number }): Promise<void>;
+  /** Like `reset-offsets`, with an offset for each of some partitions. */
+  setOffsets(fields: { group: string; topic: string; offset?: Readonly<Record<string, string | number | boolean>> }): Promise<void>;
   /** Spreads all partitions evenly over the running brokers, and the replicas of each over the racks. */
   spreadPartitions(): Promise<void>;
   /** Gives all nodes static configs, such as `listeners` and `authorizer.class.name`. It has to be at the beginning of the script of a new cluster on the page. Other hosts have an option for configs. */
@@ -148,6 +150,8 @@ export interface Actions {
   restartGroup(fields: { group: string; downtime?: number; pause?: number }): Promise<void>;
   /** Sends one record. Without a value it is a tombstone. `by` names a simulated producer. */
   send(fields: { topic: string; partition?: number; key?: string; value?: string; header?: Readonly<Record<string, string | number | boolean>>; by?: string }): Promise<void>;
+  /** Sends records with any bytes. `text` has one per line, in the JSON that the page exports. */
+  sendRecords(fields: { topic: string; text: string }): Promise<void>;
   /** Stops the clock. A single step still advances it to the next scheduled item. */
   pause(): Promise<void>;
   /** Starts the clock again. */
@@ -193,6 +197,7 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   reassign: { topic: 'text', partition: 'number', replicas: 'number list' },
   electLeader: { topic: 'text', partition: 'number', unclean: 'boolean' },
   resetOffsets: { group: 'text', topic: 'text', offset: 'number' },
+  setOffsets: { group: 'text', topic: 'text', offset: 'map' },
   spreadPartitions: {  },
   configureNodes: { config: 'map' },
   addUser: { name: 'text', password: 'text' },
@@ -257,6 +262,7 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   setGroup: { members: 'number', group: 'text', topics: 'text list', pace: 'number', protocol: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', commitEvery: 'duration', commitOnRevoke: 'boolean', fetchMinBytes: 'number', fetchMaxWait: 'duration', maxPollRecords: 'number', maxPollInterval: 'duration', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', schema: 'text', onError: 'text', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
   restartGroup: { group: 'text', downtime: 'duration', pause: 'duration' },
   send: { topic: 'text', partition: 'number', key: 'text', value: 'text', header: 'map', by: 'text' },
+  sendRecords: { topic: 'text', text: 'text' },
   pause: {  },
   resume: {  },
   setSpeed: { speed: 'percent' },

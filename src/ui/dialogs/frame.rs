@@ -41,6 +41,12 @@ pub struct FrameProps {
     /// What the submit button calls, instead of sending a command.
     #[prop_or_default]
     pub onconfirm: Option<Callback<()>>,
+    /// What the submit button calls, if the dialog has its own work to do and stays open.
+    #[prop_or_default]
+    pub onstart: Option<Callback<Form>>,
+    /// Closing the dialog stops that work.
+    #[prop_or_default]
+    pub is_working: bool,
     /// The names of the [`Input`]s that a challenge or an incident does not let the learner change.
     #[prop_or_default]
     pub locked: &'static [&'static str],
@@ -120,6 +126,7 @@ pub fn Frame(props: &FrameProps) -> Html {
         let preparation = props.preparation.clone();
         let next = props.next.clone();
         let onconfirm = props.onconfirm.clone();
+        let onstart = props.onstart.clone();
         Callback::from(move |event: SubmitEvent| {
             event.prevent_default();
             let command = onsubmit.as_ref().and_then(|onsubmit| onsubmit.emit(Form(event.target_unchecked_into())));
@@ -133,6 +140,8 @@ pub fn Frame(props: &FrameProps) -> Html {
             } else if let Some(onconfirm) = &onconfirm {
                 ui.send(Msg::SetDialog(None));
                 onconfirm.emit(());
+            } else if let Some(onstart) = &onstart {
+                onstart.emit(Form(event.target_unchecked_into()));
             }
         })
     };
@@ -145,7 +154,11 @@ pub fn Frame(props: &FrameProps) -> Html {
     let error = pending.command.as_ref().and_then(|command| command.error.clone());
     let is_pending = pending.command.is_some() && error.is_none();
     let waits_for_clock = is_pending && pending.paused;
-    let close_label = if props.action.is_some() && !is_pending { "Cancel" } else { "Close" };
+    let close_label = match &props.action {
+        _ if props.is_working => "Stop",
+        Some(_) if !is_pending => "Cancel",
+        _ => "Close",
+    };
     let submit_class = classes!("button", if props.danger { "danger" } else { "primary" });
     let close = ui.on_send(Msg::SetDialog(None));
     let play = ui.on_command(Action::Clock(ClockAction::Resume));

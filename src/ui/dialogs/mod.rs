@@ -7,6 +7,7 @@ mod connect;
 mod examples;
 mod frame;
 mod help;
+mod offsets;
 mod records;
 mod schemas;
 mod security;
@@ -27,11 +28,11 @@ use yew::prelude::*;
 
 use self::brokers::AssignRacks;
 use self::clients::{
-    AddConsumer, AddProcessor, AddProducer, ClientSettings, ExistingGroup, GroupSettings, ResetOffsets, locked_fields,
+    AddConsumer, AddProcessor, AddProducer, ClientSettings, ExistingGroup, GroupSettings, locked_fields,
 };
 use self::frame::Confirm;
 use self::help::Help;
-use self::records::{DeleteRecords, SendRecord};
+use self::records::{DeleteRecords, EditRecord, Export, Import, Resend, SendRecord};
 use self::security::IsSecured;
 use self::share::ShareDialog;
 use self::share_group::ShareGroupConfigs;
@@ -76,6 +77,8 @@ pub fn dialogs(ui: &Ui, app: &App) -> Html {
 fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
     let topics: Vec<Rc<str>> =
         app.screen.topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect();
+    let writable = || app.screen.topics.iter().filter(|topic| !topic.internal).cloned().collect::<Vec<_>>();
+    let is_paused = app.screen.clock.paused;
     let now = Duration::from_micros(app.screen.clock.now_micros);
     let find_group = |id: &Rc<str>| app.screen.groups.iter().find(|group| group.id == *id);
     match dialog {
@@ -101,12 +104,7 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
             let current = app.screen.topic(topic).map_or(0, |topic| topic.partitions.len() as i32);
             html! { <AddPartitions topic={topic.clone()} {current} /> }
         }
-        Dialog::DeleteRecords { topic, partition, offset } => match app.screen.partition(topic, *partition) {
-            Some(partition) => {
-                html! { <DeleteRecords topic={topic.clone()} partition={partition.clone()} offset={*offset} /> }
-            }
-            None => Html::default(),
-        },
+        Dialog::DeleteRecords { topic, partition, offset } => delete_records(app, topic, *partition, *offset),
         Dialog::Reassign { topic, partition } => reassign(app, topic, *partition),
         Dialog::NewSchema(draft) => schemas::new_schema(draft),
         Dialog::NewAcl => html! { <security::NewAcl /> },
@@ -134,19 +132,21 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
             let members = find_group(group).map(|group| app.screen.consumers_of(group));
             html! { <GroupSettings members={members.unwrap_or_default()} /> }
         }
-        Dialog::ResetOffsets { group } => {
-            let committed = find_group(group).into_iter().flat_map(|group| &group.committed);
-            let mut topics: Vec<Rc<str>> = committed.map(|committed| committed.topic.clone()).collect();
-            topics.dedup();
-            html! { <ResetOffsets group={group.clone()} {topics} /> }
-        }
+        Dialog::ResetOffsets { group, skipped } => offsets::dialog(&app.screen, group, skipped.clone()),
         Dialog::ShareGroupConfigs { group } => {
             let current = find_group(group).and_then(|group| group.share_partitions.first().cloned());
             html! { if let Some(current) = current { <ShareGroupConfigs group={group.clone()} {current} /> } }
         }
-        Dialog::Send { topic } => {
-            html! { <SendRecord {topics} topic={topic.clone()} topic_details={app.screen.topics.clone()} /> }
+        Dialog::Send { topic } => html! { <SendRecord topics={writable()} topic={topic.clone()} /> },
+        Dialog::EditRecord(set) => {
+            html! { <EditRecord topics={writable()} records={set.clone()} formats={app.formats.of(&set.topic)} /> }
         }
+        Dialog::Resend(set) => html! { <Resend topics={writable()} records={set.clone()} {is_paused} /> },
+        Dialog::ExportRecords(set) => html! { <Export records={set.clone()} /> },
+        Dialog::ImportRecords { topic } => {
+            html! { if let Some(topic) = app.screen.topic(topic).cloned() { <Import {topic} {is_paused} /> } }
+        }
+        Dialog::StackTrace(trace) => records::stack_trace(trace),
         Dialog::DeleteTopic { topic } => confirm_topic_deletion(topic),
         Dialog::Confirm(question) => ask(question),
         Dialog::NewFault => match &app.screen.live {
@@ -171,6 +171,11 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
         Dialog::Code(name) => super::code::dialog(app, name.as_deref()),
         Dialog::Help => html! { <Help /> },
     }
+}
+
+fn delete_records(app: &App, topic: &Rc<str>, partition: i32, offset: i64) -> Html {
+    let Some(partition) = app.screen.partition(topic, partition).cloned() else { return Html::default() };
+    html! { <DeleteRecords topic={topic.clone()} {partition} {offset} /> }
 }
 
 fn reassign(app: &App, topic: &Rc<str>, partition: i32) -> Html {

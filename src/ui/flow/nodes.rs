@@ -75,10 +75,15 @@ fn node(ui: &Ui, state: &FlowState, FlowNode { id, content }: &FlowNode) -> Html
 }
 
 fn client(ui: &Ui, id: &Rc<str>, client: &ClientNode, selection: Selection) -> Html {
+    let dot = match (&client.error, client.is_running) {
+        (Some(_), _) => "dot-error",
+        (None, true) => "on",
+        (None, false) => "off",
+    };
     html! {
         <div class="card flow-node" data-anchor={id.clone()}>
             <header>
-                <i class={classes!("dot", if client.is_running { "on" } else { "off" })}></i>
+                <i class={classes!("dot", dot)}></i>
                 { select_button(ui, client.name.clone(), selection) }
                 <small>{ client.kind.clone() }</small>
             </header>

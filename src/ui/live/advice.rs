@@ -4,8 +4,8 @@ use std::rc::Rc;
 
 use shore_base::SmallSort;
 use shore_page::protocol::Command;
-use shore_page::state::{Msg, RefreshKey};
-use shore_view::message::{Finding, GroupTimeline, HeartbeatLane, LiveStatus, Query};
+use shore_page::state::{Dialog, Msg, RefreshKey, Selection};
+use shore_view::message::{Finding, GroupTimeline, HeartbeatLane, LiveStatus, Query, RecordAddress};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -77,11 +77,24 @@ fn row(ui: &Ui, finding: &Finding) -> Html {
             </div>
             <div>
                 <p>{ finding.evidence.clone() }</p>
-                <button class="inline-link" onclick={show_requests}>{ "Show the requests" }</button>
+                <p class="links">
+                    { record_link(ui, finding) }
+                    if let Some(group) = finding.group.clone().filter(|_| finding.is_record_certain) {
+                        <button class="inline-link"
+                            onclick={ui.on_open(Dialog::ResetOffsets { group, skipped: finding.record.clone() })}>
+                            { "Skip the record" }
+                        </button>
+                    }
+                    <button class="inline-link" onclick={show_requests}>{ "Show the requests" }</button>
+                </p>
             </div>
             <div>
                 if !finding.setting.is_empty() { { copyable(&finding.setting, html! { finding.setting.clone() }) } }
                 <p>{ finding.note.clone() }</p>
+                if !finding.spring_setting.is_empty() {
+                    <p class="small muted">{ "With Spring Boot" }</p>
+                    { copyable(&finding.spring_setting, html! { finding.spring_setting.clone() }) }
+                }
             </div>
             <div><Link to={Route::Lesson { name: lesson.to_string() }}>{ lesson_title.clone() }</Link></div>
             <button class="button plain slim icon" aria-label={format!("Dismiss: {}", finding.title)} title="Dismiss"
@@ -90,6 +103,13 @@ fn row(ui: &Ui, finding: &Finding) -> Html {
             </button>
         </article>
     }
+}
+
+/// Nothing unless the finding is about one record.
+pub fn record_link(ui: &Ui, finding: &Finding) -> Html {
+    let Some(RecordAddress { topic, partition, offset }) = finding.record.clone() else { return Html::default() };
+    let onclick = ui.on_select(Selection::Record { topic, partition, offset });
+    html! { <button class="inline-link" {onclick}>{ "Show the record" }</button> }
 }
 
 #[derive(PartialEq, Properties)]

@@ -56,7 +56,7 @@ pub fn panel(ui: &Ui, client: &LiveClient, details: Html, unseen: &'static str) 
                 <button class="button" onclick={ui.on_send(Msg::ShowEvidence(title.into(), evidence))}>
                     { "Show its requests" }
                 </button>
-                if client.is_connected {
+                if client.is_connected && client.pool.is_empty() {
                     <button class="button" title="Breaks the connection of its next request"
                         onclick={ui.on_command(Action::Rule(close))}>{ "Disconnect" }</button>
                 }

@@ -21,8 +21,10 @@ use crate::ui::stage::rebalance;
 pub fn group(app: &App, id: &Rc<str>) -> Html {
     let Some(group) = app.screen.groups.iter().find(|group| group.id == *id) else { return Html::default() };
     let events = events::latest(app, &Subject::Group(id.clone()));
+    let problem = group.live.as_ref().and_then(|live| live.problem.as_ref());
     let (figures, mut rows) = key_figures(vec![
-        KeyFigure::new("State", group.state.to_string()).warn_if(!group.has_coordinator()),
+        KeyFigure::new("State", problem.unwrap_or(&group.state).to_string())
+            .warn_if(!group.has_coordinator() || problem.is_some()),
         KeyFigure::new("Members", group.members.len().to_string()),
         KeyFigure::new("Lag", app.screen.lag(group).map_or("–".into(), |lag| text::format_number(lag.records))),
         match &group.live {
@@ -51,7 +53,7 @@ pub fn group(app: &App, id: &Rc<str>) -> Html {
     let settings_button = html! { if has_consumers { <SettingsButton group={id.clone()} /> } };
     if group.kind == GroupType::Share {
         return html! {
-            <Sheet title={group.id.to_string()} subtitle="Share group">
+            <Sheet title={group.id.to_string()} subtitle="Share group" is_name=true>
                 { figures }
                 { settings_button }
                 <StartOffsets group={group.clone()} />
@@ -63,7 +65,7 @@ pub fn group(app: &App, id: &Rc<str>) -> Html {
     }
     let diagram = if group.kind == GroupType::Classic { &GROUP } else { &CONSUMER_GROUP };
     html! {
-        <Sheet title={group.id.to_string()} subtitle="Consumer group">
+        <Sheet title={group.id.to_string()} subtitle="Consumer group" is_name=true>
             { figures }
             { settings_button }
             { since_reload(&app.guide(false, Default::default())) }
@@ -102,7 +104,7 @@ fn member_row(group: &Group, member: &Member) -> Html {
     html! {
         <tr key={&**member.name()}>
             <td>
-                if group.members.len() >= MIN_MEMBERS {
+                if group.members.len() >= MIN_MEMBERS || member.live.is_some() {
                     <MemberButton group={group.id.clone()} name={member.name()} label={member.client_id.clone()} />
                 } else {
                     { member.client_id.clone() }
@@ -152,7 +154,7 @@ struct MemberProps {
     label: Rc<str>,
 }
 
-/// The members of a large group have no cards, so the table is the way to them.
+/// The members of a large group and the threads of Kafka Streams have no cards, so the table is the way to them.
 #[component]
 fn MemberButton(props: &MemberProps) -> Html {
     select_button(
@@ -165,7 +167,7 @@ fn MemberButton(props: &MemberProps) -> Html {
 #[component]
 fn ResetButton(props: &ButtonProps) -> Html {
     let ui = use_ui();
-    let reset = ui.on_open(Dialog::ResetOffsets { group: props.group.clone() });
+    let reset = ui.on_open(Dialog::ResetOffsets { group: props.group.clone(), skipped: None });
     html! { <div class="actions">{ anchored_button("control:reset-offsets", "Reset offsets", reset) }</div> }
 }
 
@@ -225,6 +227,7 @@ fn committed_offsets(app: &App, group: &Group) -> Html {
             <p class="muted">{ "Unknown until the group's partition of __consumer_offsets has a leader" }</p>
         } else if group.committed.is_empty() {
             <p class="muted">{ "None yet" }</p>
+            if group.live.is_some() { <ResetButton group={group.id.clone()} /> }
         } else {
             <table class="table">
                 { table_head(columns) }

@@ -43,7 +43,7 @@ fn MemberPanel(props: &MemberProps) -> Html {
             </>
         };
         return html! {
-            <Sheet title={member.client_id.to_string()} subtitle="Consumer">
+            <Sheet title={member.client_id.to_string()} subtitle="Consumer" is_name=true>
                 { member.silence.map(|silence| html! { <p class="form-error">{ silence.text() }</p> }) }
                 { live::clients::panel(&ui, client, details, unseen) }
             </Sheet>

@@ -30,11 +30,12 @@ use yew::prelude::*;
 
 pub use self::events::event_text;
 pub use self::legend::Legend;
-pub use self::record::FormatChoice;
+pub use self::record::format_choices;
 pub use self::topic::Configs;
 use super::browser;
 use super::context::{Ui, use_ui};
 use super::icons::{self, icon};
+use super::live::source;
 
 #[derive(PartialEq, Properties)]
 pub struct PanelProps {
@@ -132,6 +133,9 @@ struct SheetProps {
     title: AttrValue,
     #[prop_or_default]
     subtitle: AttrValue,
+    /// The title is a name that other places may have shortened.
+    #[prop_or_default]
+    is_name: bool,
     children: Html,
 }
 
@@ -140,6 +144,8 @@ struct SheetProps {
 fn Sheet(props: &SheetProps) -> Html {
     let ui = use_ui();
     let close = ui.on_send(Msg::Select(None));
+    let title = props.title.clone();
+    let copy = ui.on_click(move |ui| ui.copy(title.to_string()));
     html! {
         <div class="panel">
             <header>
@@ -149,6 +155,11 @@ fn Sheet(props: &SheetProps) -> Html {
                         <p class="small muted">{ props.subtitle.clone() }</p>
                     }
                 </div>
+                if props.is_name && source().has_real_load() {
+                    <button class="button plain icon" onclick={copy} aria-label="Copy the name" title="Copy the name">
+                        { icon(icons::COPY) }
+                    </button>
+                }
                 <button class="button plain icon" onclick={close} aria-label="Close" title="Close (Esc)">
                     { icon(icons::CLOSE) }
                 </button>

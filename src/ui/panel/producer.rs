@@ -35,7 +35,7 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
     if let Some(client) = &producer.live {
         let unseen = "The broker cannot see linger.ms, or the records that never left the client.";
         return html! {
-            <Sheet title={producer.name.to_string()} subtitle="Producer">
+            <Sheet title={producer.name.to_string()} subtitle="Producer" is_name=true>
                 { live::clients::panel(&ui, client, Html::default(), unseen) }
             </Sheet>
         };

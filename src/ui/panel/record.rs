@@ -2,21 +2,25 @@
 
 use std::rc::Rc;
 
-use shore_page::state::{App, Msg, Selection};
+use shore_page::state::record_tools::{Formats, RecordChoice, RecordSet};
+use shore_page::state::{App, Dialog, Msg, Selection};
 use shore_sim::Acknowledgement;
+use shore_view::message::dead_letter::{DeadLetter, header_value, is_error_header};
 use shore_view::message::format::{self, Format};
 use shore_view::message::{BatchState, Content, Details, Member, Query, Record, RecordRef};
 use shore_view::text;
+use web_sys::HtmlSelectElement;
 use yew::prelude::*;
 
 use super::{Sheet, facts, history, placeholder};
-use crate::ui::context::{use_query, use_ui};
+use crate::ui::context::{Ui, use_query, use_ui};
+use crate::ui::elements::name_option;
 use crate::ui::schemas::bytes::Inspector;
 use crate::ui::stage::share_group::{acknowledge_button, acknowledge_buttons};
 
 pub fn record(app: &App, topic: &Rc<str>, partition: i32, offset: i64) -> Html {
     let details = app.details.as_deref();
-    let format = app.format;
+    let formats = app.formats.of(topic);
     // In a lesson, the panel is short, and the stage already shows a key and a value that are plain text.
     let is_history_first = app.lesson.is_some() && app.screen.registry.is_none();
     let history = |is_hidden: bool| {
@@ -27,7 +31,7 @@ pub fn record(app: &App, topic: &Rc<str>, partition: i32, offset: i64) -> Html {
             <>
                 <>{ for locks(app, topic, partition, offset) }</>
                 { history(record.is_marker() || !is_history_first) }
-                <RecordView topic={topic.clone()} record={record.clone()} {format} />
+                <RecordView topic={topic.clone()} record={record.clone()} {formats} />
                 { history(record.is_marker() || is_history_first) }
             </>
         },
@@ -90,44 +94,87 @@ fn Retry(props: &RetryProps) -> Html {
 struct RecordViewProps {
     topic: Rc<str>,
     record: Record,
-    format: Format,
+    formats: Formats,
 }
 
 #[component]
 fn RecordView(props: &RecordViewProps) -> Html {
     let ui = use_ui();
-    let RecordViewProps { topic, record, format } = props;
+    let RecordViewProps { topic, record, formats } = props;
+    let [key_format, value_format] = format_choices(&ui, topic, *formats);
+    let choice = RecordChoice::Listed([(record.partition, record.offset)].into());
+    let set = RecordSet { topic: topic.clone(), choice };
     let batch = Selection::Batch { topic: topic.clone(), partition: record.partition, offset: record.offset };
     let mut rows = vec![("Timestamp", text::timestamp(record.timestamp))];
     rows.extend(transaction(record.state).map(|state| ("Transaction", state.into())));
     let null_value = if record.key.is_some() { "null: a tombstone" } else { "null" };
     html! {
         <>
+            if let Some(letter) = DeadLetter::of(record) { { failure(&ui, &letter) } }
             { facts(&rows) }
             <div class="actions">
+                if !record.is_marker() && !ui.guide.is_limited {
+                    <button class="button" onclick={ui.on_open(Dialog::Resend(set.clone()))}>{ "Send again" }</button>
+                    <button class="button" onclick={ui.on_open(Dialog::EditRecord(set))}>{ "Edit and send" }</button>
+                }
                 <button class="button" onclick={ui.on_select(batch)}>{ "Show its batch" }</button>
             </div>
             if !record.is_marker() {
-                <FormatChoice format={*format} />
-                <section><h3>{ "Key" }</h3>{ content(record.key.as_ref(), *format, "null") }</section>
                 <section>
-                    <h3>{ "Value" }</h3>
-                    { content(record.value.as_ref(), *format, null_value) }
+                    <div class="with-format"><h3>{ "Key" }</h3>{ key_format }</div>
+                    { content(record.key.as_ref(), formats.key, "null") }
+                </section>
+                <section>
+                    <div class="with-format"><h3>{ "Value" }</h3>{ value_format }</div>
+                    { content(record.value.as_ref(), formats.value, null_value) }
                 </section>
                 if !record.headers.is_empty() {
                     <section>
                         <h3>{ "Headers" }</h3>
-                        { for record.headers.iter().map(|(name, value)| html! {
-                            <div class="record-header">
-                                <code>{ format::full(name, Format::Text) }</code>
-                                { content(value.as_ref(), *format, "null") }
-                            </div>
-                        }) }
+                        <dl class="record-headers">
+                            { for record.headers.iter().map(|(name, value)| header(&ui, name, value.as_ref())) }
+                        </dl>
                     </section>
                 }
             }
         </>
     }
+}
+
+fn failure(ui: &Ui, letter: &DeadLetter) -> Html {
+    let original = letter.topic.as_deref().zip(letter.partition).zip(letter.offset);
+    html! {
+        <section class="dead-letter">
+            if !letter.error.is_empty() { <p class="form-error">{ letter.error.clone() }</p> }
+            if let Some(((topic, partition), offset)) = original {
+                <p class="small">
+                    { format!("It comes from offset {} ", text::format_number(offset)) }
+                    { format!("of {}. ", text::partition(topic, partition)) }
+                    <button class="inline-link"
+                        onclick={ui.on_select(Selection::Record { topic: topic.into(), partition, offset })}>
+                        { "Show the original" }
+                    </button>
+                </p>
+            }
+            if let Some(trace) = &letter.stack_trace { <p class="small">{ trace_button(ui, trace) }</p> }
+        </section>
+    }
+}
+
+fn trace_button(ui: &Ui, trace: &str) -> Html {
+    let onclick = ui.on_open(Dialog::StackTrace(trace.into()));
+    html! { <button class="inline-link" {onclick}>{ "Show the stack trace" }</button> }
+}
+
+fn header(ui: &Ui, name: &Content, value: Option<&Content>) -> Html {
+    let is_trace = is_error_header(&name.bytes) && name.bytes.ends_with(b"stacktrace");
+    let value = match value.map(|value| header_value(name, value)) {
+        None => html! { <span class="muted">{ "null" }</span> },
+        Some(text) if text.is_empty() => html! { <span class="muted">{ "empty" }</span> },
+        Some(text) if is_trace => trace_button(ui, &text),
+        Some(text) => html! { { text } },
+    };
+    html! { <><dt>{ format::full(name, Format::Text) }</dt><dd>{ value }</dd></> }
 }
 
 fn transaction(state: BatchState) -> Option<&'static str> {
@@ -163,23 +210,22 @@ fn content(content: Option<&Content>, format: Format, null: &'static str) -> Htm
     }
 }
 
-#[derive(PartialEq, Properties)]
-pub struct FormatProps {
-    pub format: Format,
-}
-
-/// Chooses how the content of records is shown.
-#[component]
-pub fn FormatChoice(props: &FormatProps) -> Html {
-    let ui = use_ui();
-    html! {
-        <div class="tabs" role="group" aria-label="Show content as">
-            { for Format::ALL.map(|format| html! {
-                <button key={format.label()} class="button slim" aria-pressed={(format == props.format).to_string()}
-                    onclick={ui.on_send(Msg::Format(format))}>
-                    { format.label() }
-                </button>
-            }) }
-        </div>
-    }
+/// Chooses how the keys of a topic are read, and how its values are.
+pub fn format_choices(ui: &Ui, topic: &Rc<str>, formats: Formats) -> [Html; 2] {
+    let choice = |label: &'static str, current: Format, change: fn(Formats, Format) -> Formats| {
+        let ui = ui.clone();
+        let topic = topic.clone();
+        let onchange = move |event: Event| {
+            let format = Format::from_label(&event.target_unchecked_into::<HtmlSelectElement>().value());
+            ui.send(Msg::SetFormats(topic.clone(), change(formats, format.unwrap_or_default())));
+        };
+        let option = |format: Format| name_option(&format.label().into(), format == current);
+        html! {
+            <select class="format" aria-label={label} title={label} {onchange}>{ for Format::ALL.map(option) }</select>
+        }
+    };
+    [
+        choice("Read keys as", formats.key, |formats, key| Formats { key, ..formats }),
+        choice("Read values as", formats.value, |formats, value| Formats { value, ..formats }),
+    ]
 }

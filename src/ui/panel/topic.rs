@@ -48,7 +48,8 @@ fn TopicPanel(props: &TopicProps) -> Html {
         </table>
     };
     html! {
-        <Sheet title={topic.name.to_string()} subtitle={if topic.internal { "Internal topic" } else { "Topic" }}>
+        <Sheet title={topic.name.to_string()} subtitle={if topic.internal { "Internal topic" } else { "Topic" }}
+            is_name=true>
             { figures }
             if !topic.internal {
                 { actions(&ui, &topic.name) }

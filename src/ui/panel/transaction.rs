@@ -28,7 +28,7 @@ pub fn transaction(app: &App, id: &Rc<str>) -> Html {
         rows.push(("Last started", text::timestamp(started)));
     }
     html! {
-        <Sheet title={id.to_string()} subtitle="Transactional id">
+        <Sheet title={id.to_string()} subtitle="Transactional id" is_name=true>
             { state_diagram::state_diagram(&TRANSACTION, &transaction.state, &events) }
             { facts(&rows) }
             <section>

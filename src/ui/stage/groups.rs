@@ -3,6 +3,7 @@
 use std::rc::Rc;
 
 use shore_lesson::Control;
+use shore_page::state::summary::service::member_cards;
 use shore_page::state::{Guide, Msg, Selection};
 use shore_sim::NO_GROUP;
 use shore_view::message::{
@@ -54,7 +55,7 @@ pub fn GroupCard(props: &GroupProps) -> Html {
     let is_unfolded = use_state_eq(|| false);
     let is_large = group.members.len() >= MIN_MEMBERS;
     let is_foldable = props.is_foldable && !is_large;
-    let members = if is_large || (is_foldable && !*is_unfolded) { &[][..] } else { &group.members };
+    let members = if is_large || (is_foldable && !*is_unfolded) { Vec::new() } else { member_cards(group) };
     let toggle = on_toggle(&is_unfolded);
     let show_repeated = ui.on_send(Msg::ShowRecords { outcome: OutcomeFilter::HandledTwice, topic: None });
     let is_selected = |member: &Member| {
@@ -65,9 +66,13 @@ pub fn GroupCard(props: &GroupProps) -> Html {
             aria-label={format!("Group {}", group.id)}>
             <header>
                 <button class="button plain slim" onclick={ui.on_select(Selection::Group { id: group.id.clone() })}>
-                    <b>{ group.id.clone() }</b>
+                    <b>{ live::name(&group.id) }</b>
                 </button>
-                <span class="group small muted"><i class={classes!("dot", dot)}></i>{ state }</span>
+                if let Some(problem) = group.live.as_ref().and_then(|live| live.problem.clone()) {
+                    <span class="group small group-problem"><i class="dot dot-error"></i>{ problem }</span>
+                } else {
+                    <span class="group small muted"><i class={classes!("dot", dot)}></i>{ state }</span>
+                }
             </header>
             { group.live.as_ref().map(|live| live::clients::findings_button(&ui, live.findings)) }
             if let Some(summary) = summary(group) { <p class="small muted">{ summary }</p> }
@@ -185,8 +190,8 @@ fn MemberCard(props: &MemberProps) -> Html {
                 onclick={ui.on_select(selection)}></button>
             <p class="name">
                 <i class={classes!("mark", member_color(props.index))}></i>
-                <span>{ member.client_id.clone() }</span>
-                if member.leader && ui.guide.explains("leader") {
+                <span>{ live::name(&member.client_id) }</span>
+                if member.leader && member.live.is_none() && ui.guide.explains("leader") {
                     <span class="small muted" title="Assigns the partitions to the members">{ "leader" }</span>
                 }
                 if member.actor.is_some() && !member.running {
@@ -306,7 +311,7 @@ fn assigned(assigned: &AssignedPartition, group: &str, shows_lag: bool) -> Html 
     let partition = text::partition(&assigned.topic, assigned.partition);
     html! {
         <li key={partition.clone()} {class}>
-            <code>{ partition }</code>
+            <code>{ live::name(&partition) }</code>
             <span title={if origin == LagOrigin::Position { "The position" } else { "The committed offset" }}>
                 { assigned.position.map_or("–".into(), text::format_number) }
             </span>

@@ -19,6 +19,7 @@ use std::rc::Rc;
 use shore_lesson::Control;
 use shore_page::state::{Selection, Tapes, TopicChoice};
 use shore_view::message::{Group, Producer, Screen, Transaction};
+use shore_view::text;
 use yew::prelude::*;
 
 pub use self::cluster::rolling_restart;
@@ -107,12 +108,7 @@ pub fn Stage(props: &StageProps) -> Html {
                         <SendForm topics={form_topics} last_sent={last_sent.cloned()} />
                     }
                 </div>
-                if shows_transactions {
-                    <header><h2>{ "Transactional ids" }</h2></header>
-                    <div class="cards">
-                        { for screen.transactions.iter().map(|transaction| transaction_card(props, transaction)) }
-                    </div>
-                }
+                if shows_transactions { { transactions(props) } }
                 if let Some(card) = screen.registry.clone() { <Registry {card} /> }
                 if let Some(excerpt) = &excerpt { { other_producers(&ui, &excerpt.other_producers) } }
             </div>
@@ -151,6 +147,23 @@ pub fn client_cards(screen: &Screen, selection: &Option<Selection>) -> Html {
 fn producer_card(selection: &Option<Selection>, producer: &Rc<Producer>) -> Html {
     let selected = *selection == Some(Selection::Producer { name: producer.name.clone() });
     html! { <ProducerCard key={&*producer.name} producer={producer.clone()} {selected} /> }
+}
+
+/// Spring has a transactional id for each producer of a pool, so those of real clients are folded.
+fn transactions(props: &StageProps) -> Html {
+    let all = &props.screen.transactions;
+    let cards = html! { <div class="cards">{ for all.iter().map(|it| transaction_card(props, it)) }</div> };
+    html! {
+        if source().has_real_load() {
+            <details class="transactional-ids">
+                <summary>{ text::count(all.len(), "transactional id") }</summary>
+                { cards }
+            </details>
+        } else {
+            <header><h2>{ "Transactional ids" }</h2></header>
+            { cards }
+        }
+    }
 }
 
 fn transaction_card(props: &StageProps, transaction: &Rc<Transaction>) -> Html {

@@ -31,22 +31,23 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
         (None, true) => "on",
         (None, false) => "off",
     };
+    let acks = producer.acks.as_ref().filter(|_| ui.guide.explains("acks"));
+    let acks = acks.map(|acks| html! { <code class="setting">{ format!("acks={acks}") }</code> });
     html! {
         <article class={classes!("card", "client", props.selected.then_some("selected"))}
             data-anchor={format!("client:{}", producer.name)}>
             <button class="card-button" aria-label={format!("Producer {}", producer.name)}
                 onclick={ui.on_select(Selection::Producer { name: producer.name.clone() })}></button>
-            <p class="name"><i class={classes!("dot", dot)}></i><span>{ producer.name.clone() }</span>
-                if let Some(acks) = producer.acks.as_ref().filter(|_| ui.guide.explains("acks")) {
-                    <code class="setting">{ format!("acks={acks}") }</code>
-                }
+            <p class="name"><i class={classes!("dot", dot)}></i><span>{ live::name(&producer.name) }</span>
+                if producer.live.is_none() { { acks.clone() } }
             </p>
             if !producer.topic.is_empty() {
-                <p class="small muted target">{ "to " }<code>{ producer.topic.clone() }</code>
+                <p class="small muted target">{ "to " }<code>{ live::name(&producer.topic) }</code>
                     if producer.topics.len() > 1 { { format!(" and {} more", producer.topics.len() - 1) } }
                 </p>
             }
             if let Some(client) = &producer.live {
+                <p class="target">{ acks }</p>
                 { live::clients::card_lines(client, &producer.access) }
                 { live::clients::findings_button(&ui, client.findings) }
             } else {
@@ -174,7 +175,7 @@ pub fn TransactionCard(props: &TransactionProps) -> Html {
         <article class={classes!("card", "client", props.selected.then_some("selected"))}>
             <button class="card-button" aria-label={format!("Transactional id {}", transaction.id)}
                 onclick={ui.on_select(Selection::Transaction { id: transaction.id.clone() })}></button>
-            <p class="name"><i class={classes!("dot", dot)}></i><span>{ transaction.id.clone() }</span></p>
+            <p class="name"><i class={classes!("dot", dot)}></i><span>{ live::name(&transaction.id) }</span></p>
             <p class="small muted">{ state }</p>
         </article>
     }

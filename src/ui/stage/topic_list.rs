@@ -12,6 +12,7 @@ use yew::prelude::*;
 
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::icons::{self, icon};
+use crate::ui::live;
 
 pub fn topic_list(screen: &Screen, selected: &Rc<str>, pinned: &[Rc<str>]) -> Html {
     let listed = screen.topics.iter().filter(|topic| !topic.internal);
@@ -73,7 +74,7 @@ fn row(ui: &Ui, topic: &ListedTopic, prefix: &str) -> Html {
         <li key={&**name}>
             <button class="name" aria-label={format!("Show {name}")} aria-pressed={topic.is_selected.to_string()}
                 onclick={ui.on_send(Msg::ShowTopic(name.clone()))}>
-                { &name[prefix.len()..] }
+                { live::name(&name[prefix.len()..]) }
             </button>
             if !topic.problems.is_empty() {
                 <i class="dot busy" role="img" title={format!("Partitions: {}", topic.problems)}></i>
@@ -113,9 +114,10 @@ fn describe_topics(topics: &[Rc<str>]) -> String {
     }
 }
 
+/// A real service has dozens of them, and its overview lists them.
 fn other_clients(cards: Vec<Html>) -> Html {
     html! {
-        if !cards.is_empty() {
+        if !cards.is_empty() && !live::source().has_real_load() {
             <div class="other-clients"><h3>{ "On other topics" }</h3><>{ for cards }</></div>
         }
     }

@@ -52,7 +52,7 @@ fn view_switch(ui: &Ui, app: &App) -> Html {
     let shows_figure = has_figure && !app.hides_figure;
     let has_flow = !ui.guide.is_limited || app.teaches_streams() || app.flow.is_shown;
     let has_comparison = !ui.guide.is_lesson && app.source.controls_time() && app.compare.open_run.is_none();
-    let shows_stage = !shows_figure && !app.shows_comparison();
+    let shows_stage = !shows_figure && !app.shows_comparison() && !app.shows_overview();
     let choice = |label, is_flow: bool| {
         view_button(ui, label, shows_stage && app.flow.is_shown == is_flow, Msg::Flow(FlowMsg::Show(is_flow)))
     };
@@ -60,6 +60,9 @@ fn view_switch(ui: &Ui, app: &App) -> Html {
         if has_figure || has_flow {
             <div class="tabs view-switch" role="group" aria-label="View" title="Switch with V">
                 { has_figure.then(|| view_button(ui, "Figure", shows_figure, Msg::ShowFigure)) }
+                if app.screen.live.is_some() {
+                    { view_button(ui, "Overview", app.shows_overview(), Msg::ShowOverview) }
+                }
                 { choice("Brokers", false) }
                 { has_flow.then(|| choice("Flow", true)) }
                 if has_comparison {

@@ -1,11 +1,13 @@
 //! The records of a topic, as a virtual list: only those near the viewport are loaded, but the scrollbar covers all.
 
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use shore_page::state::Selection;
+use shore_page::state::record_tools::{Formats, PartitionOffset};
 use shore_page::state::summary::topics;
-use shore_view::message::format::Format;
+use shore_view::message::dead_letter::is_error_header;
 use shore_view::message::{Query, Record, RecordPage, SeekTarget, Topic};
 use shore_view::text;
 use wasm_bindgen::JsCast;
@@ -14,9 +16,11 @@ use yew::prelude::*;
 
 use super::loader::{RecordLoader, Scroll, ScrollMargin, View};
 use super::row::RecordRow;
+use super::selection::{self, Selected};
 use super::tools::Tools;
-use crate::ui::context::use_ui;
+use crate::ui::context::{Ui, use_ui};
 use crate::ui::measure::use_size;
+use crate::ui::panel::format_choices;
 
 /// The number of extra rows that are rendered above and below the viewport.
 const OVERSCAN_ROWS: usize = 12;
@@ -26,7 +30,9 @@ pub struct BrowserProps {
     pub topic: Rc<Topic>,
     /// The worker's last response, and the id of its query.
     pub records: Option<(u32, Rc<RecordPage>)>,
-    pub format: Format,
+    pub formats: Formats,
+    /// The records that this page has sent again.
+    pub resent: Rc<BTreeSet<PartitionOffset>>,
     /// Changes when the cluster jumps to another point in time.
     pub jumps: u32,
     pub selection: Option<Selection>,
@@ -46,6 +52,7 @@ struct BrowserState {
     focused: UseStateHandle<Option<(i32, i64)>>,
     /// Home or End has replaced the focused row.
     needs_refocus: Rc<RefCell<bool>>,
+    selected: UseStateHandle<Selected>,
 }
 
 #[component]
@@ -60,7 +67,11 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
         row_height: use_state_eq(|| 28.0),
         focused: use_state_eq(|| None),
         needs_refocus: use_mut_ref(|| false),
+        selected: use_state_eq(|| Selected::NONE),
     };
+    let ui = use_ui();
+    let selected = state.selected.setter();
+    use_effect_with((props.resent.len(), props.jumps), move |_| selected.set(Selected::NONE));
     if let Some((id, page)) = &props.records {
         state.loader.borrow_mut().receive(*id, page);
     }
@@ -78,10 +89,14 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
     let position_text = format!("{} of {}", text::format_number(**position), text::count(len, "offset"));
     html! {
         <section class="browser" aria-label="Records">
-            <Tools topic={props.topic.clone()} view={View::clone(view)} {show} format={props.format} />
+            if *state.selected == Selected::NONE {
+                <Tools topic={props.topic.clone()} view={View::clone(view)} {show} />
+            } else {
+                { selection::actions(&ui, &state.selected, &props.topic.name, view, &loader.list) }
+            }
             <div class="record-list">
                 <div class="rows" ref={scroll} {onscroll} {onkeydown}>
-                    { table(props, &state, height) }
+                    { table(&ui, props, &state, height) }
                     if loader.list.records.is_empty() {
                         <p class="empty-list" role="status">{ empty_text(view, &loader, len) }</p>
                     }
@@ -97,7 +112,7 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
 }
 
 /// Renders the rows around a viewport of this `height`. Two spacers take the room of the other loaded rows.
-fn table(props: &BrowserProps, state: &BrowserState, height: f64) -> Html {
+fn table(ui: &Ui, props: &BrowserProps, state: &BrowserState, height: f64) -> Html {
     let records = &state.loader.borrow().list.records;
     let first_row = *state.first_row;
     let row_height = *state.row_height;
@@ -114,12 +129,21 @@ fn table(props: &BrowserProps, state: &BrowserState, height: f64) -> Html {
         _ => None,
     };
     let onfocus = state.callback(|state, id| state.focused.set(Some(id)));
+    let ontick = state.callback(|state, record| state.selected.set(state.selected.toggled(record)));
+    let tick_all = state.callback(|state, _| {
+        state.selected.set(if *state.selected == Selected::ALL { Selected::NONE } else { Selected::ALL });
+    });
+    let shows_errors = records.iter().flat_map(|record| &record.headers).any(|(name, _)| is_error_header(&name.bytes));
+    let [key_format, value_format] = format_choices(ui, &props.topic.name, props.formats);
     let row = |record: &Rc<Record>| {
         let selected = opened == Some(id_of(record));
         let is_tab_stop = tab_stop == Some(id_of(record));
         html! {
             <RecordRow key={format!("{}-{}", record.partition, record.offset)} topic={props.topic.name.clone()}
-                record={record.clone()} format={props.format} {selected} {is_tab_stop} onfocus={onfocus.clone()} />
+                record={record.clone()} formats={props.formats} {selected} {is_tab_stop} onfocus={onfocus.clone()}
+                is_chosen={state.selected.includes(record)} can_toggle={state.selected.can_toggle(record)}
+                ontick={ontick.clone()} {shows_errors}
+                is_resent={props.resent.contains(&id_of(record))} />
         }
     };
     let spacer = |rows: usize| {
@@ -135,12 +159,18 @@ fn table(props: &BrowserProps, state: &BrowserState, height: f64) -> Html {
         <table class={classes!("log", is_single_partition.then_some("single"), (!has_headers).then_some("no-headers"))}>
             <thead>
                 <tr>
+                    <th class="tick">
+                        <input type="checkbox" aria-label="Select all" checked={*state.selected == Selected::ALL}
+                            disabled={records.is_empty()} onchange={tick_all} />
+                    </th>
                     <th class="number partition">{ "Partition" }</th>
                     <th class="number offset">{ "Offset" }</th>
                     <th class="time-of-day">{ "Time" }<span class="wide">{ " (UTC)" }</span></th>
-                    <th class="key">{ "Key" }</th>
-                    <th class="value">{ "Value" }</th>
-                    <th class="headers wide">{ "Headers" }</th>
+                    <th class="key">{ "Key" }{ key_format }</th>
+                    <th class="value">{ "Value" }{ value_format }</th>
+                    <th class={classes!("headers", "wide", shows_errors.then_some("failures"))}>
+                        { if shows_errors { "Error" } else { "Headers" } }
+                    </th>
                 </tr>
             </thead>
             <tbody>
@@ -199,7 +229,7 @@ fn use_scroll_sync(state: BrowserState, scroll: NodeRef, topic: Rc<Topic>, jumps
         loader.load_missing(&view, jumps, &topic, margin, |query| ui.link.query(Query::Records(query)));
         if loader.shows(&view, jumps) {
             position.set(loader.list.position(if max_scroll > 0.0 { top / max_scroll } else { 1.0 }));
-            let row = || element.query_selector("tbody [tabindex='0']").ok()??.dyn_into::<HtmlElement>().ok();
+            let row = || element.query_selector("tbody button[tabindex='0']").ok()??.dyn_into::<HtmlElement>().ok();
             // Wait until the rows at this scroll position are rendered. Focusing an old row would scroll back.
             if first == rendered_first_row
                 && let Some(row) = row()

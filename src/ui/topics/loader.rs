@@ -1,9 +1,11 @@
 //! Decides which records to request from the worker, so that those near the viewport are always loaded.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use shore_base::Collect;
 use shore_page::state::RecordList;
+use shore_page::state::record_tools::{PartitionOffset, RecordChoice, RecordSet};
 use shore_view::message::{
     BatchState, Direction, Offsets, Partition, RecordFilter, RecordPage, RecordPart, RecordQuery, SeekTarget, Topic,
 };
@@ -39,6 +41,12 @@ impl View {
             from: params.remove("from").and_then(|target| SeekTarget::from_name(&target)).unwrap_or_default(),
             ..Self::default()
         }
+    }
+
+    /// All records that the view shows, except some.
+    pub fn records(&self, topic: &Rc<str>, except: BTreeSet<PartitionOffset>) -> RecordSet {
+        let choice = RecordChoice::Search { partition: self.partition, filter: self.filter.clone(), except };
+        RecordSet { topic: topic.clone(), choice }
     }
 
     pub fn write_to_url(&self) {

@@ -4,6 +4,7 @@ mod browser;
 mod list;
 mod loader;
 mod row;
+mod selection;
 mod tools;
 mod topic;
 
@@ -24,7 +25,9 @@ pub fn topics(app: &App, name: Option<&AttrValue>) -> Html {
         Some(name) => html! {
             <TopicPage key={&**name} name={name.clone()} {screen} show_internal={app.show_internal}
                 configs={app.configs.clone().filter(|(owner, _)| **owner == **name).map(|(_, configs)| configs)}
-                defaults={app.defaults.clone()} records={app.records.clone()} format={app.format} jumps={app.jumps}
+                defaults={app.defaults.clone()} records={app.records.clone()} formats={app.formats.of(name)}
+                resent={app.screen.topic(name).and_then(|topic| app.resent.get(&topic.id)).cloned().unwrap_or_default()}
+                jumps={app.jumps}
                 selection={app.selection.clone()} />
         },
     }

@@ -3,6 +3,8 @@
 use std::rc::Rc;
 
 use shore_page::state::Selection;
+use shore_page::state::record_tools::{Formats, PartitionOffset};
+use shore_view::message::dead_letter::{DeadLetter, header_value};
 use shore_view::message::format::{self, Format};
 use shore_view::message::{BatchState, Content, Record};
 use shore_view::text;
@@ -15,17 +17,24 @@ use crate::ui::elements::tabindex;
 pub struct RowProps {
     pub topic: Rc<str>,
     pub record: Rc<Record>,
-    pub format: Format,
+    pub formats: Formats,
     pub selected: bool,
     /// The Tab key reaches only one row. The arrow keys move between rows.
     pub is_tab_stop: bool,
-    pub onfocus: Callback<(i32, i64)>,
+    pub onfocus: Callback<PartitionOffset>,
+    /// The state of its check box. `selected` is whether the panel shows it.
+    pub is_chosen: bool,
+    pub can_toggle: bool,
+    pub ontick: Callback<PartitionOffset>,
+    pub is_resent: bool,
+    /// The last column has the error of a dead letter, in place of the headers.
+    pub shows_errors: bool,
 }
 
 #[component]
 pub fn RecordRow(props: &RowProps) -> Html {
     let ui = use_ui();
-    let RowProps { topic, record, format, selected, is_tab_stop, .. } = props;
+    let RowProps { topic, record, formats, selected, is_tab_stop, .. } = props;
     let record_id = (record.partition, record.offset);
     let select =
         ui.on_select(Selection::Record { topic: topic.clone(), partition: record.partition, offset: record.offset });
@@ -52,6 +61,14 @@ pub fn RecordRow(props: &RowProps) -> Html {
     let null_value = if record.key.is_some() { "null (tombstone)" } else { "null" };
     html! {
         <tr {class} onclick={select}>
+            <td class="tick" onclick={|event: MouseEvent| event.stop_propagation()}>
+                if marker.is_none() {
+                    <input type="checkbox" checked={props.is_chosen} disabled={!props.can_toggle}
+                        tabindex={tabindex(*is_tab_stop)}
+                        aria-label={format!("Select offset {offset} of partition {}", record.partition)}
+                        onchange={props.ontick.reform(move |_| record_id)} />
+                }
+            </td>
             <td class="number partition">{ record.partition }</td>
             <td class="number offset">
                 <button tabindex={tabindex(*is_tab_stop)} {onfocus} aria-label={label}>{ offset }</button>
@@ -60,14 +77,19 @@ pub fn RecordRow(props: &RowProps) -> Html {
             if let Some(marker) = marker {
                 <td class="muted" colspan="3">{ marker }</td>
             } else {
-                <td class="mono key">{ content(record.key.as_ref(), *format, "null") }</td>
+                <td class="mono key">{ content(record.key.as_ref(), formats.key, "null") }</td>
                 <td class="mono value">
+                    if props.is_resent { <span class="tag resent">{ "sent again" }</span> }
                     if let Some((label, title)) = state {
                         <span class="transaction-state" {title}>{ label }</span>
                     }
-                    { content(record.value.as_ref(), *format, null_value) }
+                    { content(record.value.as_ref(), formats.value, null_value) }
                 </td>
-                <td class="mono headers wide">{ headers(record) }</td>
+                if let Some(letter) = DeadLetter::of(record).filter(|_| props.shows_errors) {
+                    <td class="headers wide" title={letter.error.clone()}>{ letter.error }</td>
+                } else {
+                    <td class="mono headers wide">{ headers(record) }</td>
+                }
             }
         </tr>
     }
@@ -84,7 +106,7 @@ fn content(content: Option<&Content>, format: Format, null: &'static str) -> Htm
 fn headers(record: &Record) -> String {
     let line = |content: &Content| format::line(content, Format::Text);
     let header = |(name, value): &(Content, Option<Content>)| match value {
-        Some(value) => format!("{}: {}", line(name), line(value)),
+        Some(value) => format!("{}: {}", line(name), header_value(name, value)),
         None => format!("{}: null", line(name)),
     };
     record.headers.iter().map(header).collect::<Vec<_>>().join(", ")

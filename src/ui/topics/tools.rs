@@ -1,8 +1,9 @@
-//! The controls above the records: partition, start position, filter and format.
+//! The controls above the records: partition, start position, filter and export.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use shore_view::message::format::Format;
+use shore_page::state::Dialog;
 use shore_view::message::{RecordPart, SeekTarget, Topic};
 use shore_view::text;
 use wasm_bindgen::JsCast;
@@ -10,7 +11,8 @@ use web_sys::{Element, HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
 use super::loader::View;
-use crate::ui::panel::FormatChoice;
+use crate::ui::browser;
+use crate::ui::context::use_ui;
 
 #[derive(PartialEq, Properties)]
 pub struct ToolsProps {
@@ -18,7 +20,6 @@ pub struct ToolsProps {
     pub view: View,
     /// Switches to another view.
     pub show: Callback<View>,
-    pub format: Format,
 }
 
 /// The parts of a record that the filter can search, and their names.
@@ -31,7 +32,8 @@ pub const PARTS: [(RecordPart, &str); 4] = [
 
 #[component]
 pub fn Tools(props: &ToolsProps) -> Html {
-    let ToolsProps { topic, view, show, format } = props;
+    let ToolsProps { topic, view, show } = props;
+    let ui = use_ui();
     let error = use_state_eq(|| None::<String>);
     let seek_to = |target: SeekTarget| {
         let show = show.clone();
@@ -60,6 +62,7 @@ pub fn Tools(props: &ToolsProps) -> Html {
             }
         })
     };
+    let export = ui.on_open(Dialog::ExportRecords(view.records(&topic.name, BTreeSet::new())));
     let follow = {
         let show = show.clone();
         let view = view.clone();
@@ -83,7 +86,8 @@ pub fn Tools(props: &ToolsProps) -> Html {
                 { "Follow" }
             </button>
             { filter(props) }
-            <FormatChoice format={*format} />
+            <button class="button slim" title="Saves the committed records that match, as JSON Lines"
+                onclick={export}>{ "Export" }</button>
             if let Some(error) = &*error {
                 <p class="form-error" role="alert">{ error }</p>
             }
@@ -166,11 +170,6 @@ fn parse_seek_target(text: &str, topic: &Topic, partition: Option<i32>) -> Resul
         }
         return Ok(SeekTarget::Offset(offset));
     }
-    let time = text.trim_end_matches("UTC").trim().replacen(' ', "T", 1);
-    let time = if time.contains('T') { time } else { format!("{time}T00:00") };
-    let millis = js_sys::Date::parse(&format!("{time}Z"));
-    if millis.is_nan() {
-        return Err(format!("`{text}` is neither an offset nor a time such as 2026-01-01 12:30"));
-    }
-    Ok(SeekTarget::Time(millis as i64))
+    let time = browser::parse_time(text).map(SeekTarget::Time);
+    time.ok_or_else(|| format!("`{text}` is neither an offset nor a time such as 2026-01-01 12:30"))
 }

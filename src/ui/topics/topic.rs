@@ -1,10 +1,11 @@
 //! A topic: its partitions, configs and records.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
+use shore_page::state::record_tools::{Formats, PartitionOffset};
 use shore_page::state::summary::topics::{self, listed_partitions};
 use shore_page::state::{Dialog, Selection};
-use shore_view::message::format::Format;
 use shore_view::message::{Config, Outage, Partition, Query, RecordPage, Screen, Topic};
 use shore_view::text;
 use yew::prelude::*;
@@ -26,7 +27,8 @@ pub struct TopicProps {
     /// The default topic configs.
     pub defaults: Option<Rc<Vec<Config>>>,
     pub records: Option<(u32, Rc<RecordPage>)>,
-    pub format: Format,
+    pub formats: Formats,
+    pub resent: Rc<BTreeSet<PartitionOffset>>,
     pub jumps: u32,
     pub selection: Option<Selection>,
 }
@@ -51,8 +53,9 @@ pub fn TopicPage(props: &TopicProps) -> Html {
             <Breadcrumbs />
             <Head topic={topic.clone()} groups={topics::consumer_groups(screen, name)} defaults={props.defaults.clone()}
                 is_ready={screen.is_ready()} />
-            <RecordBrowser key={&*topic.id} topic={topic.clone()} records={props.records.clone()} format={props.format}
-                jumps={props.jumps} selection={props.selection.clone()} />
+            <RecordBrowser key={&*topic.id} topic={topic.clone()} records={props.records.clone()}
+                formats={props.formats} resent={props.resent.clone()} jumps={props.jumps}
+                selection={props.selection.clone()} />
             <TopicSidebar topic={topic.clone()} configs={props.configs.clone()} is_ready={screen.is_ready()} />
         </div>
     }
@@ -76,6 +79,7 @@ fn Head(props: &HeadProps) -> Html {
     let bytes = topic.partitions.iter().map(|partition| partition.bytes).sum();
     let name = || topic.name.clone();
     let send = ui.on_open(Dialog::Send { topic: Some(name()) });
+    let import = ui.on_open(Dialog::ImportRecords { topic: name() });
     let delete = ui.on_open(Dialog::DeleteTopic { topic: name() });
     html! {
         <header>
@@ -90,6 +94,7 @@ fn Head(props: &HeadProps) -> Html {
             </p>
             if !topic.internal {
                 <div class="group push">
+                    <button class="button plain" onclick={import}>{ "Import" }</button>
                     <button class="button" onclick={send}>{ "Send a record" }</button>
                     <button class="button plain" onclick={delete}>{ "Delete topic" }</button>
                 </div>

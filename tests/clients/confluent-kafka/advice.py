@@ -1,4 +1,7 @@
-"""Makes each mistake of docs/ADVICE.md, which must get that finding and no other. Its correction must get none."""
+"""Makes mistakes of docs/ADVICE.md. Each must get its finding and no other, and its correction must get none.
+
+Those that take minutes to show are in tests/clients/advice.mjs.
+"""
 
 import multiprocessing
 import os

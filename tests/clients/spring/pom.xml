@@ -9,6 +9,18 @@
       <artifactId>spring-boot-starter-kafka</artifactId>
       <version>4.2.1</version>
     </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>kafka-streams</artifactId>
+      <version>4.4.0</version>
+      <exclusions>
+        <!-- Boot's logging needs the newer version that its starter brings. -->
+        <exclusion>
+          <groupId>org.slf4j</groupId>
+          <artifactId>slf4j-api</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
     <!-- For OAUTHBEARER. -->
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>

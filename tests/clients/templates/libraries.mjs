@@ -3,22 +3,14 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { run } from '../../programs.mjs';
-import { GO, JAVA, NODE, PYTHON } from '../toolchains.mjs';
-
-const MAVEN = {
-  files: ['pom.xml'],
-  install: (installDir) =>
-    run(installDir, 'mvn', ['-q', '-B', 'dependency:copy-dependencies', '-DoutputDirectory=lib']),
-};
-/** These make the JVM start faster. */
-const JVM_OPTIONS = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'];
+import { GO, JAVA, JVM_OPTIONS, NODE, PYTHON, SPRING } from '../toolchains.mjs';
 
 /** Each has a toolchain, and a function that builds the files of programs and returns their commands. */
 export const LIBRARIES = {
   'confluent-kafka': [PYTHON, buildPython],
   'kafka-python': [PYTHON, buildPython],
   java: [JAVA, buildJava],
-  spring: [MAVEN, buildJava],
+  spring: [SPRING, buildJava],
   kafkajs: [NODE, buildNode],
   'franz-go': [GO, buildGo],
 };

@@ -49,6 +49,7 @@ impl Topics {
             | AdminAction::ElectLeader { .. }
             | AdminAction::SpreadPartitions
             | AdminAction::ConfigureGroup { .. }
+            | AdminAction::SetOffsets { .. }
             | AdminAction::ResetOffsets { .. } => {}
         }
     }

@@ -658,6 +658,8 @@ mod tests {
             &["set-rate", "set-pace", "pause-consumer", "resume-consumer", "seek", "commit", "limit-version"],
             "they change only a simulated client, whose requests the cluster gets anyway",
         ),
+        (&["set-offsets"], "it sends the same request as reset-offsets"),
+        (&["send-records"], "its records take the path of those of any producer"),
         (&["acknowledge", "configure-group"], "`modern_groups` plans them"),
         (&["register-schema", "set-compatibility"], "they are HTTP requests like those that `registry` plans"),
         (&["fail-http", "delay-http"], "the service only misses a request, or gets it later"),

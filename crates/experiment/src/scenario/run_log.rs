@@ -137,7 +137,7 @@ fn role_of(action: &Action, world: &World) -> Role {
         | Action::Fault(_) => Role::Fault,
         // A scenario has neither terminals nor the clients of programs.
         Action::Client(name, _) if !is_simulated(name, world) => Role::None,
-        Action::Terminal(_) | Action::Clock(_) | Action::Send(_) => Role::None,
+        Action::Terminal(_) | Action::Clock(_) | Action::Send(_) | Action::Records(_) => Role::None,
         Action::Admin(_)
         | Action::Security(_)
         | Action::Registry(_)

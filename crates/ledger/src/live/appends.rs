@@ -57,6 +57,9 @@ pub(super) struct Append<'a> {
 pub struct LiveTopic {
     /// The newest batches of each partition, oldest first.
     batches: BTreeMap<i32, VecDeque<RecentBatch>>,
+    /// The times of the first and of the last record.
+    pub written_time: Option<(Instant, Instant)>,
+    pub records: u64,
     /// The records of producers that set keys, by partition.
     pub keyed_records: BTreeMap<i32, u64>,
     /// The times of the first and of the last record in `keyed_records`.
@@ -183,6 +186,8 @@ impl LiveLedger {
         let hues = batch.and_then(|batch| self.sample_keys(ledger, now, append, &batch, &client));
         let has_keys = self.client_of(append.request.0).is_some_and(|client| client.producing.has_keys);
         let topic = self.topics.entry(append.topic.clone()).or_default();
+        topic.written_time.get_or_insert((now, now)).1 = now;
+        topic.records += append.records();
         if has_keys {
             topic.count_keyed_records(now, append, &client);
         }

@@ -1,6 +1,7 @@
 //! Who is connected, and what each client has done in the last minute.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::Range;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -11,7 +12,7 @@ use shore_wire::api::ApiKey;
 use shore_wire::compress::Codec;
 use shore_wire::error::ErrorCode;
 use shore_wire::frame::{Frame, decode_request, decode_request_head, decode_response, produce_acks};
-use shore_wire::messages::{ApiVersionsRequest, MetadataResponse};
+use shore_wire::messages::{ApiVersionsRequest, MetadataRequest, MetadataResponse};
 
 use super::appends::{Duplicates, PendingProduce, WrittenBatch};
 use super::{LiveLedger, Request, is_recent, push_bounded};
@@ -57,10 +58,12 @@ pub struct LiveClient {
     pub groups: BTreeSet<Arc<str>>,
     /// The topics that did not exist when it asked for them, each with the time of its first request.
     pub unknown_topics: BTreeMap<Rc<str>, Instant>,
+    /// The newest missing topics that its Metadata requests have allowed the broker to create.
+    pub created_topics: VecDeque<Rc<str>>,
     pub has_asked_for_coordinator: bool,
     /// The greatest value of `early_commit_lead`.
     pub early_commits: u64,
-    /// Rises with each commit of one record before which the client had fetched more, and falls with each other commit.
+    /// Rises with each commit of one record in the middle of a fetch response, and falls with each other commit.
     /// So occasional ones do not add up.
     pub(super) early_commit_lead: u64,
     /// The seconds in which it was active, oldest first.
@@ -100,7 +103,7 @@ impl LiveClient {
 }
 
 /// A client of `localhost` can use both of its addresses.
-fn is_same_host(one: &str, other: &str) -> bool {
+pub fn is_same_host(one: &str, other: &str) -> bool {
     let is_localhost = |host: &str| matches!(host, "127.0.0.1" | "::1" | "0:0:0:0:0:0:0:1");
     one == other || (is_localhost(one) && is_localhost(other))
 }
@@ -138,8 +141,26 @@ pub struct Reading {
     /// The offset after the last fetched record.
     pub position: i64,
     pub records: u64,
+    /// Where this run of the client has begun.
+    pub first_offset: i64,
+    /// The time of the last response with records.
+    pub at: Instant,
+    /// The connection of that response. Consumers that share a client id still have their own connections.
+    pub(super) conn: Option<ConnId>,
+    /// The last offset to which the client has gone back.
+    pub refetch: Option<Refetch>,
+    /// The offsets at which the last responses have begun. A client fetches ahead while it works on one.
+    starts: [i64; 4],
     /// The number of the newest period of half a [`RATE_WINDOW`], its records, and those of the period before it.
     periods: (u64, u64, u64),
+}
+
+/// The fetches from an offset that a client had received before.
+#[derive(Clone, Copy, Debug)]
+pub struct Refetch {
+    pub offset: i64,
+    pub count: u32,
+    pub last_at: Instant,
 }
 
 /// What a client has done in some time.
@@ -174,6 +195,7 @@ pub(super) struct Connection {
     pub produces: VecDeque<PendingProduce>,
     /// The correlation id and the version of a Metadata request without a response.
     metadata: Option<(i32, i16)>,
+    last_fetch_at: Option<Instant>,
 }
 
 impl LiveLedger {
@@ -190,6 +212,11 @@ impl LiveLedger {
     /// The client of an open connection.
     pub fn client_of(&self, conn: ConnId) -> Option<&LiveClient> {
         self.clients.get(&self.connections.get(&conn)?.client?)
+    }
+
+    /// When the consumer of a partition has last sent a Fetch request, whether it got records or not.
+    pub fn last_fetch_at(&self, reading: &Reading) -> Option<Instant> {
+        self.connections.get(&reading.conn?)?.last_fetch_at
     }
 
     pub(super) fn client_of_mut(&mut self, conn: ConnId) -> Option<&mut LiveClient> {
@@ -230,9 +257,21 @@ impl LiveLedger {
                     connection.produces.push_back(PendingProduce::new(now, correlation_id, version));
                 }
             }
+            ApiKey::Fetch => connection.last_fetch_at = Some(now),
             ApiKey::Metadata if connection.is_of_user => connection.metadata = Some((correlation_id, version)),
             _ => {}
         }
+    }
+
+    pub(super) fn record_topic_creation(&mut self, ledger: &Ledger, request: &Request) -> Option<()> {
+        let metadata = request.decode::<MetadataRequest>().filter(|it| it.allow_auto_topic_creation)?;
+        let created = &mut self.client_of_mut(request.conn)?.created_topics;
+        for name in metadata.topics.iter().flatten().filter_map(|topic| topic.name.as_deref()) {
+            if ledger.partition(name, 0).is_none() && created.iter().all(|known| **known != *name) {
+                push_bounded(created, shorten(name), MAX_UNKNOWN_TOPICS);
+            }
+        }
+        Some(())
     }
 
     fn identify_client(&mut self, engine: &Engine, now: Instant, request: &Request) -> Option<()> {
@@ -378,6 +417,18 @@ impl LiveClient {
         figure(&self.activity(RATE_WINDOW, now)) as f64 / seconds
     }
 
+    /// Adds the connections and the records of another producer, for the figures of a pool.
+    pub fn absorb(&mut self, other: &Self) {
+        self.since = self.since.min(other.since);
+        self.connections += other.connections;
+        self.closed_at = self.closed_at.zip(other.closed_at).map(|(own, other)| own.max(other));
+        self.seconds.extend(&other.seconds);
+        self.producing.deduplicated += other.producing.deduplicated;
+        for (topic, records) in &other.producing.topics {
+            *self.producing.topics.entry(topic.clone()).or_default() += records;
+        }
+    }
+
     /// A fetch does not name its group, so it can be attributed only if there is no choice.
     pub fn only_group(&self) -> Option<&Arc<str>> {
         self.groups.first().filter(|_| self.groups.len() == 1)
@@ -394,17 +445,28 @@ impl LiveClient {
         &mut self,
         now: Instant,
         (topic, partition): (&Arc<str>, i32),
-        position: i64,
+        offsets: Range<i64>,
         records: u64,
         is_read_committed: bool,
-    ) {
+    ) -> &mut Reading {
         self.activity_mut(now).fetched += records;
         self.is_read_committed = is_read_committed;
         let reading = self.readings.entry((topic.clone(), partition)).or_default();
         let (current, previous) = reading.recent_records(now);
         reading.periods = (period_of(now), current + records, previous);
-        reading.position = position;
+        if reading.records == 0 || reading.at < self.since {
+            reading.first_offset = offsets.start;
+        }
+        if offsets.start < reading.position {
+            let earlier = reading.refetch.filter(|it| it.offset == offsets.start).map_or(0, |it| it.count);
+            reading.refetch = Some(Refetch { offset: offsets.start, count: earlier.saturating_add(1), last_at: now });
+        }
+        reading.starts.rotate_right(1);
+        reading.starts[0] = offsets.start;
+        reading.at = now;
+        reading.position = offsets.end;
         reading.records += records;
+        reading
     }
 }
 
@@ -421,6 +483,11 @@ impl Producing {
 }
 
 impl Reading {
+    /// Whether one of the last responses has begun or ended at this offset.
+    pub fn is_fetch_boundary(&self, offset: i64) -> bool {
+        offset == self.position || self.starts.contains(&offset)
+    }
+
     /// The records per second in the last five to ten seconds, or since the client has connected.
     pub fn rate(&self, client: &LiveClient, now: Instant) -> f64 {
         let (current, previous) = self.recent_records(now);
@@ -451,6 +518,7 @@ impl Connection {
             acks: 0,
             produces: VecDeque::new(),
             metadata: None,
+            last_fetch_at: None,
         }
     }
 }

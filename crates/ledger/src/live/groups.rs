@@ -117,6 +117,11 @@ impl LiveLedger {
         self.groups.get(id)
     }
 
+    /// Like [`Self::group`], with an id that lives as long as the ledger.
+    pub fn group_with_id(&self, id: &str) -> Option<(&str, &LiveGroup)> {
+        self.groups.get_key_value(id).map(|(id, group)| (&**id, group))
+    }
+
     /// Whether the connection of a member's last request is still open.
     pub fn is_connected(&self, member: &LiveMember) -> bool {
         self.connections.contains_key(&member.last_request.0)
@@ -297,7 +302,10 @@ impl LiveLedger {
                 let reading = client.readings.get(&(commit.topic, commit.partition));
                 let waiting = commit.offset..reading.map_or(0, |reading| reading.position);
                 let gaps = ledger.partition(name, commit.partition).map(|log| log.gaps.count_within(waiting.clone()));
-                has_fetched_more |= step > 0 && waiting.end.saturating_sub(waiting.start) > gaps.unwrap_or(0);
+                let has_more_records = waiting.end.saturating_sub(waiting.start) > gaps.unwrap_or(0);
+                // A client that commits after each poll can have fetched the next response by then.
+                let is_within_response = reading.is_some_and(|reading| !reading.is_fetch_boundary(commit.offset));
+                has_fetched_more |= step > 0 && has_more_records && is_within_response;
                 advanced = step.saturating_add(advanced);
             }
         }

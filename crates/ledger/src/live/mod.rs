@@ -34,7 +34,9 @@ use shore_wire::frame::{decode_request, decode_request_head};
 use shore_wire::messages::KafkaRequest;
 
 pub use self::appends::{Duplicates, LiveTopic, SplitKey};
-pub use self::clients::{Activity, CLIENT_RETENTION, LiveClient, Producing, Reading, Software, WINDOW};
+pub use self::clients::{
+    Activity, CLIENT_RETENTION, LiveClient, Producing, Reading, Refetch, Software, WINDOW, is_same_host,
+};
 pub use self::groups::{Departure, DepartureKind, LiveGroup, LiveMember, LiveRebalance};
 pub use self::steps::{Step, StepKind};
 
@@ -152,6 +154,9 @@ impl LiveLedger {
                 let request = Request { conn: *conn, api: *api, version: *version, frame: frame.clone() };
                 self.record_request(engine, now, &request, *correlation_id);
                 self.record_group_request(now, &request);
+                if *api == ApiKey::Metadata {
+                    self.record_topic_creation(ledger, &request);
+                }
                 self.serving = Some(request);
             }
             NodeEvent::Appended { topic, .. } if is_internal_topic(topic) => {}
@@ -236,7 +241,7 @@ impl LiveLedger {
         let records = (offsets.end - offsets.start - log.gaps.count_within(offsets.clone())).max(0) as u64;
         let appended_at = self.appended_at(topic, partition, offsets.start);
         let Some(client) = self.client_of_mut(conn) else { return };
-        client.record_fetch(now, (topic, partition), offsets.end, records, is_read_committed);
+        client.record_fetch(now, (topic, partition), offsets.clone(), records, is_read_committed).conn = Some(conn);
         let group = client.only_group().cloned();
         let kind = StepKind::Fetched { client: client.name.clone(), group: group.clone(), from: offsets.start };
         let traffic = ledger.metrics.traffic_at(now, topic);
@@ -275,7 +280,7 @@ impl LiveLedger {
             let records = event.span.count() as u64;
             ledger.metrics.traffic_at(now, &event.topic).handled += records;
             if let Some(client) = self.clients.values_mut().find(|client| client.id == step.consumer) {
-                client.record_fetch(now, (&event.topic, event.partition), offsets.end, records, false);
+                client.record_fetch(now, (&event.topic, event.partition), offsets.clone(), records, false);
             }
         }
         self.add_step(now, &event.topic, event.partition, offsets, StepKind::Shared(Rc::new(step)));

@@ -1,6 +1,7 @@
 //! What to change against each mistake, in the spelling of each client library.
 
 use shore_ledger::live::{LiveClient, Software};
+use shore_view::names::streams_instance;
 
 use super::checks::Check;
 
@@ -30,17 +31,63 @@ pub fn for_client(check: Check, client: &LiveClient) -> (String, String) {
     (code, note)
 }
 
+/// The setting in Spring Boot's properties. A broker cannot tell Spring from other users of the Java client.
+pub fn for_spring(check: Check, client: &LiveClient) -> String {
+    let (setting, _) = change(check, Family::Java);
+    match check {
+        _ if identify(client).1 != JAVA => String::new(),
+        _ if streams_instance(&client.id).is_some() => match check {
+            Check::GrowingLag => "spring.kafka.streams.properties.num.stream.threads=PARTITIONS".to_owned(),
+            _ if setting.is_empty() || setting.starts_with("enable.auto.commit") => String::new(),
+            _ => format!("spring.kafka.streams.properties.{setting}"),
+        },
+        // Spring commits by itself, and switches the client's automatic commits off.
+        Check::CommitPerRecord | Check::NeverCommits => "spring.kafka.listener.ack-mode=batch".to_owned(),
+        Check::StuckConsumer => SPRING_ERROR_HANDLING.to_owned(),
+        Check::GrowingLag => "spring.kafka.listener.concurrency=PARTITIONS".to_owned(),
+        _ if setting.is_empty() => String::new(),
+        Check::DuplicatesFromRetries | Check::LongTransaction | Check::TinyBatches => {
+            format!("spring.kafka.producer.properties.{setting}")
+        }
+        _ => format!("spring.kafka.consumer.properties.{setting}"),
+    }
+}
+
+const SPRING_ERROR_HANDLING: &str = "\
+spring.kafka.consumer.value-deserializer=org.springframework.kafka.support.serializer.ErrorHandlingDeserializer
+spring.kafka.consumer.properties.spring.deserializer.value.delegate.class=YOUR_DESERIALIZER";
+
 /// Whether the client's library hashes keys differently from the Java client by default.
 pub fn has_own_partitioner(client: &LiveClient) -> bool {
     matches!(identify(client).0, Family::Librdkafka | Family::Platformatic)
 }
 
-/// Whether the client's library is known to commit every few seconds by default, and not after each fetch.
-pub fn commits_on_a_timer(client: &LiveClient) -> bool {
-    let (family, library) = identify(client);
-    !matches!(family, Family::KafkaJs | Family::Platformatic) && library != UNKNOWN
+/// Whether the client's library is known to wait for more records by default. The Java client does since version 4.
+pub fn lingers_by_default(client: &LiveClient) -> bool {
+    let Software::Reported { version, .. } = &client.software else { return false };
+    let major = version.split('.').next().and_then(|major| major.parse::<u32>().ok());
+    match identify(client) {
+        (Family::Librdkafka, _) => true,
+        (_, JAVA) => major >= Some(4),
+        _ => false,
+    }
 }
 
+pub fn is_kafkajs(client: &LiveClient) -> bool {
+    identify(client).0 == Family::KafkaJs
+}
+
+/// Whether the client's library keeps fetching while the application is busy.
+pub fn fetches_in_background(client: &LiveClient) -> bool {
+    identify(client).0 == Family::Librdkafka
+}
+
+/// Whether the client's library has `max.poll.records`.
+pub fn limits_poll_records(client: &LiveClient) -> bool {
+    matches!(identify(client), (_, JAVA) | (Family::Python, _))
+}
+
+const JAVA: &str = "For the Java client";
 const UNKNOWN: &str = "The library is unknown, so this is the name in the Java client";
 const CONFLUENT_PYTHON: &str = "For confluent-kafka";
 const CONFLUENT_JAVASCRIPT: &str = "For @confluentinc/kafka-javascript";
@@ -53,7 +100,7 @@ fn identify(client: &LiveClient) -> (Family, &'static str) {
     let in_client_id = ["aiokafka", "kafka-python"].into_iter().find(|name| client.id.starts_with(name));
     let name = client.software.name().or(in_client_id).unwrap_or_default();
     match name {
-        "apache-kafka-java" => (Family::Java, "For the Java client"),
+        "apache-kafka-java" => (Family::Java, JAVA),
         "confluent-kafka-python" => (Family::Librdkafka, CONFLUENT_PYTHON),
         "confluent-kafka-javascript" => (Family::Librdkafka, CONFLUENT_JAVASCRIPT),
         "kafka-python" => (Family::Python, "For kafka-python"),
@@ -94,7 +141,9 @@ fn change(check: Check, family: Family) -> (&'static str, &'static str) {
         Check::ProducerPerRecord => {
             ("", "Create one producer when the application starts, share it, and close it at the end.")
         }
-        Check::TinyBatches => against_tiny_batches(family),
+        Check::TinyBatches => {
+            ("linger.ms=20", "This adds up to 20 ms of latency. Do not flush or wait after each record.")
+        }
         Check::HotPartition => {
             ("", "Choose a key with more different values, or send no key if the order does not matter.")
         }
@@ -106,6 +155,16 @@ fn change(check: Check, family: Family) -> (&'static str, &'static str) {
             ("", "Correct the name. If it is right, create the topic, for example with --topic NAME:PARTITIONS.")
         }
         Check::CommitPerRecord => against_commit_per_record(family),
+        Check::StuckConsumer => ("", against_stuck_consumer(family)),
+        Check::NeverCommits => against_never_commits(family),
+        Check::GrowingLag => {
+            ("", "Add consumers, up to one for each partition, or make the handler faster, for example with batches.")
+        }
+        Check::MistypedTopic => (
+            "",
+            "Correct the name, and send the records again. With --config auto.create.topics.enable=false, such a \
+             producer gets an error.",
+        ),
         Check::IdleMembers => (
             "",
             "Run at most one consumer for each partition, or add partitions. Spare consumers are useful only as \
@@ -162,19 +221,6 @@ fn against_long_transaction(family: Family) -> (&'static str, &'static str) {
             "transaction.timeout.ms=10000",
             "Commit or abort on every path, and do slow work before the transaction begins.",
         ),
-    }
-}
-
-fn against_tiny_batches(family: Family) -> (&'static str, &'static str) {
-    match family {
-        Family::KafkaJs | Family::Platformatic => {
-            ("", "Pass many messages to one send(), instead of awaiting a send() for each.")
-        }
-        Family::FranzGo => (
-            "kgo.ProducerLinger(20 * time.Millisecond)",
-            "Use Produce with a callback, and not ProduceSync for each record.",
-        ),
-        _ => ("linger.ms=20", "This adds up to 20 ms of latency. Do not flush or wait after each record."),
     }
 }
 
@@ -270,6 +316,37 @@ fn against_commit_per_record(family: Family) -> (&'static str, &'static str) {
     }
 }
 
+fn against_stuck_consumer(family: Family) -> &'static str {
+    match family {
+        Family::Java => {
+            "Look at the application's log. Catch RecordDeserializationException and the handler's errors, limit \
+             the retries, and send the record to a dead-letter topic."
+        }
+        Family::Librdkafka => {
+            "Look at the application's log. By default, this library commits a record before its work is done, so \
+             the cause can be the record before this one."
+        }
+        _ => "Look at the application's log. Limit the retries, and send the record to a dead-letter topic.",
+    }
+}
+
+fn against_never_commits(family: Family) -> (&'static str, &'static str) {
+    match family {
+        Family::KafkaJs => ("autoCommit: true", "Or call commitOffsets() after the work."),
+        Family::Platformatic => ("autocommit: true", "Or call commit() after the work."),
+        Family::FranzGo => ("", "Remove kgo.DisableAutoCommit(), or call CommitUncommittedOffsets after the work."),
+        Family::Librdkafka => (
+            "enable.auto.commit=true",
+            "Or commit after the work. With enable.auto.offset.store=false, store each offset.",
+        ),
+        Family::Java => (
+            "enable.auto.commit=true",
+            "Or commit after the work. With Spring's manual ack mode, call acknowledge() on every path.",
+        ),
+        Family::Python => ("enable.auto.commit=true", "Or call commit() after the work."),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -290,5 +367,16 @@ mod tests {
             client.software = software;
             assert_eq!(for_client(Check::SessionTimeout, &client).0, setting);
         }
+    }
+
+    #[test]
+    fn each_setting_for_java_has_a_spelling_for_spring() {
+        let mut client = LiveClient::default();
+        client.software = Software::Reported { name: "apache-kafka-java".into(), version: "4.3.1".into() };
+        for check in Check::ALL.into_iter().filter(|check| !for_client(*check, &client).0.is_empty()) {
+            assert!(for_spring(check, &client).starts_with("spring.kafka."), "{check:?}");
+        }
+        assert_eq!(for_spring(Check::TinyBatches, &client), "spring.kafka.producer.properties.linger.ms=20");
+        assert_eq!(for_spring(Check::TinyBatches, &LiveClient::default()), "");
     }
 }

@@ -15,6 +15,10 @@ pub enum Check {
     UnknownTopic,
     CommitPerRecord,
     IdleMembers,
+    StuckConsumer,
+    NeverCommits,
+    GrowingLag,
+    MistypedTopic,
 }
 
 pub struct CheckInfo {
@@ -29,7 +33,7 @@ pub struct CheckInfo {
 }
 
 impl Check {
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 17] = [
         Self::DuplicatesFromRetries,
         Self::KeyInTwoPartitions,
         Self::LongTransaction,
@@ -43,10 +47,25 @@ impl Check {
         Self::UnknownTopic,
         Self::CommitPerRecord,
         Self::IdleMembers,
+        Self::StuckConsumer,
+        Self::NeverCommits,
+        Self::GrowingLag,
+        Self::MistypedTopic,
     ];
+
+    /// A group with this finding does not do its work, although Kafka calls it stable.
+    pub fn group_state(self) -> Option<&'static str> {
+        match self {
+            Self::StuckConsumer => Some("stuck"),
+            Self::NeverCommits => Some("not committing"),
+            Self::GrowingLag => Some("falling behind"),
+            _ => None,
+        }
+    }
 
     pub fn info(self) -> CheckInfo {
         const BATCHING: (&str, &str) = ("batching-and-compression", "Batching and compression");
+        const COMMITS: (&str, &str) = ("committed-offsets", "Committed offsets and replay");
         const SESSIONS: (&str, &str) = ("session-timeouts", "Consumer failure and session timeouts");
         let warning = |name, lesson, passed| CheckInfo { name, is_warning: true, lesson, passed };
         let info = |name, lesson, passed| CheckInfo { name, is_warning: false, lesson, passed };
@@ -80,10 +99,18 @@ impl Check {
             }
             Self::ConsumerNotClosed => warning("consumer-not-closed", SESSIONS, "Consumers leave their groups"),
             Self::UnknownTopic => warning("unknown-topic", ("consumers", "Consumers"), "All subscribed topics exist"),
-            Self::CommitPerRecord => info(
-                "commit-per-record",
-                ("committed-offsets", "Committed offsets and replay"),
-                "No consumer commits after every record",
+            Self::CommitPerRecord => info("commit-per-record", COMMITS, "No consumer commits after every record"),
+            Self::StuckConsumer => warning(
+                "stuck-consumer",
+                ("poison-records", "Poison records and dead letter topics"),
+                "No consumer is stuck at a record",
+            ),
+            Self::NeverCommits => warning("never-commits", COMMITS, "Groups commit what they read"),
+            Self::GrowingLag => warning("growing-lag", ("consumer-lag", "Consumer lag"), "No lag keeps growing"),
+            Self::MistypedTopic => warning(
+                "mistyped-topic",
+                ("records-and-offsets", "Records and offsets"),
+                "No producer writes to a mistyped topic",
             ),
             Self::IdleMembers => {
                 info("idle-members", ("consumer-groups", "Consumer groups"), "Each member has a partition")

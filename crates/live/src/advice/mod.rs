@@ -10,19 +10,23 @@ mod changes;
 mod checks;
 mod consumers;
 mod producers;
+mod progress;
+mod topics;
 
 use std::rc::Rc;
 
 use serde::Serialize;
 use shore_base::{Duration, Instant, SmallSort};
+use shore_broker::group::GroupView;
 use shore_ledger::live::{LiveClient, LiveLedger, is_recent};
 use shore_sim::World;
 use shore_view::capture::ledger;
 use shore_view::capture::live::shown;
-use shore_view::message::{Evidence, Finding};
+use shore_view::message::{Evidence, Finding, RecordAddress};
 use shore_wire::api::ApiKey;
 
 use self::checks::Check;
+use self::progress::Progress;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -48,9 +52,13 @@ pub struct Advice {
     pub evidence: Rc<str>,
     /// The code to use, in the spelling of the client's library. Empty if no setting helps.
     pub setting: Rc<str>,
+    /// For the Java client: the same in Spring Boot's properties.
+    pub spring: Rc<str>,
     pub note: Rc<str>,
     /// The path of a lesson, relative to the simulator.
     pub lesson: String,
+    /// The record at which a group is stuck.
+    pub record: Option<RecordAddress>,
     pub resolved: bool,
 }
 
@@ -60,6 +68,7 @@ pub struct Advisor {
     entries: Vec<Entry>,
     last_id: u32,
     next_check: Instant,
+    progress: Progress,
 }
 
 struct Entry {
@@ -74,6 +83,8 @@ struct Entry {
 struct Scene<'a> {
     world: &'a World,
     live: &'a LiveLedger,
+    /// As their coordinators know them. Empty unless a group has members.
+    groups: Vec<GroupView>,
     now: Instant,
 }
 
@@ -88,6 +99,8 @@ struct Symptom<'a> {
     explanation: String,
     evidence: String,
     requests: Evidence,
+    record: Option<RecordAddress>,
+    is_record_certain: bool,
 }
 
 impl Advisor {
@@ -104,10 +117,14 @@ impl Advisor {
             entry.finding.is_resolved = true;
         }
         let Some(live) = ledger(world).live().filter(|live| live.has_had_clients) else { return };
-        let scene = Scene { world, live, now };
+        let has_members = live.groups().any(|(_, group)| !group.members.is_empty());
+        let groups = world.running_nodes().filter(|_| has_members).flat_map(|node| node.groups()).collect();
+        let scene = Scene { world, live, groups, now };
         let mut symptoms = Vec::new();
         producers::find_symptoms(&scene, &mut symptoms);
         consumers::find_symptoms(&scene, &mut symptoms);
+        topics::find_symptoms(&scene, &mut symptoms);
+        self.progress.find_symptoms(&scene, &mut symptoms);
         for symptom in symptoms.into_iter().filter(|symptom| symptom.client.is_of_user) {
             self.add(now, symptom);
         }
@@ -170,7 +187,9 @@ impl Advisor {
                 explanation: finding.explanation,
                 evidence: finding.evidence,
                 setting: finding.setting,
+                spring: finding.spring_setting,
                 note: finding.note,
+                record: finding.record,
                 lesson: format!("learn/{}/", finding.lesson.0),
                 resolved: finding.is_resolved,
             }
@@ -192,6 +211,8 @@ impl<'a> Symptom<'a> {
             explanation: String::new(),
             evidence: String::new(),
             requests: Evidence { client: client.id.clone(), api_keys, group: None },
+            record: None,
+            is_record_certain: false,
         }
     }
 
@@ -209,7 +230,11 @@ impl<'a> Symptom<'a> {
             evidence: self.evidence.as_str().into(),
             requests: self.requests.clone(),
             setting: setting.into(),
+            spring_setting: changes::for_spring(self.check, self.client).into(),
             note: note.into(),
+            record: self.record.clone(),
+            is_record_certain: self.is_record_certain,
+            group_state: self.check.group_state().map(Into::into),
             lesson: (info.lesson.0.into(), info.lesson.1.into()),
         }
     }

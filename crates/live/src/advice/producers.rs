@@ -6,11 +6,12 @@ use shore_base::Duration;
 use shore_broker::txn::TransactionState;
 use shore_ledger::live::{LiveClient, LiveTopic, WINDOW, is_recent};
 use shore_view::capture::live::shown;
+use shore_view::names::is_framework_topic;
 use shore_view::text::{self, count, format_number};
 use shore_wire::api::ApiKey;
 
 use super::checks::Check;
-use super::{INCIDENT_TIME, Scene, Symptom, seconds};
+use super::{INCIDENT_TIME, Scene, Symptom, changes, seconds};
 
 /// With the usual `linger.ms` of 5, a partition gets at most 200 batches per second.
 const MAX_SINGLE_BATCHES_PER_SECOND: u64 = 220;
@@ -37,7 +38,7 @@ pub(super) fn find_symptoms<'a>(scene: &Scene<'a>, symptoms: &mut Vec<Symptom<'a
         symptoms.extend(tiny_batches(scene, client));
     }
     producers_per_record(scene, symptoms);
-    for (name, topic) in scene.live.topics() {
+    for (name, topic) in scene.live.topics().filter(|(name, _)| !is_framework_topic(name)) {
         symptoms.extend(key_in_two_partitions(scene, name, topic));
         symptoms.extend(hot_partition(scene, name, topic));
     }
@@ -64,6 +65,10 @@ fn duplicates<'a>(scene: &Scene<'a>, client: &'a LiveClient) -> Option<Symptom<'
 }
 
 fn tiny_batches<'a>(scene: &Scene<'a>, client: &'a LiveClient) -> Option<Symptom<'a>> {
+    // A commit flushes the producer, and Spring commits a transaction for each record that it has consumed.
+    if !changes::lingers_by_default(client) || client.producing.is_transactional {
+        return None;
+    }
     let total = client.activity(WINDOW, scene.now);
     let is_mostly_single =
         total.single_batches * 10 >= total.batches * 9 && total.bytes < total.batches * LARGE_BATCH_BYTES;
@@ -120,7 +125,7 @@ fn key_in_two_partitions<'a>(scene: &Scene<'a>, name: &str, topic: &LiveTopic) -
     let split = topic.split_key.as_ref().filter(|split| is_recent(split.at, INCIDENT_TIME, scene.now))?;
     let [(first_partition, first), (second_partition, second)] = &split.writes;
     let clients = [first, second].into_iter().filter_map(|name| scene.live.client(name));
-    let client = clients.max_by_key(|client| (client.is_of_user, super::changes::has_own_partitioner(client)))?;
+    let client = clients.max_by_key(|client| (client.is_of_user, changes::has_own_partitioner(client)))?;
     let cause = if split.has_grown { " The topic got more partitions in between." } else { "" };
     Some(Symptom {
         subject: name.to_owned(),

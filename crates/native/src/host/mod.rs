@@ -280,13 +280,18 @@ impl<'a> Host<'a> {
         // The ledger must learn who a client is before its connection closes.
         if let Some(live) = &mut self.live {
             live.observe(&mut self.world);
+            for (number, response) in live.release(&mut self.world) {
+                self.resources.http.respond(number, response);
+            }
         }
         self.close_connections(now);
         Ok(())
     }
 
     fn serve_http(&mut self) {
-        if let Some((number, request)) = self.resources.http.admit_next() {
+        if let Some((number, request)) = self.resources.http.admit_next()
+            && !self.live.as_mut().is_some_and(|live| live.hold(&self.world, number, &request))
+        {
             if request.address().0 == "rest" && request.path == "/reset" {
                 self.begin_reset(number, &request.method);
             } else if let Some(response) = self.live.as_mut().and_then(|live| live.serve(&mut self.world, &request)) {

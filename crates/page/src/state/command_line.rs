@@ -97,6 +97,14 @@ fn admin(action: &AdminAction) -> Option<String> {
             };
             command.flag("execute").0
         }
+        AdminAction::SetOffsets { group, topic, offset } => {
+            const MAX_COMMANDS: usize = 3;
+            let command = |(partition, offset)| {
+                let command = Tool::new("consumer-groups").flag("reset-offsets").option("group", group);
+                command.option("topic", format!("{topic}:{partition}")).option("to-offset", offset).flag("execute").0
+            };
+            (offset.len() <= MAX_COMMANDS).then(|| offset.iter().map(command).collect::<Vec<_>>().join("\n"))?
+        }
         AdminAction::ElectLeader { .. } | AdminAction::SpreadPartitions => return None,
     })
 }

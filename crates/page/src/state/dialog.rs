@@ -5,7 +5,9 @@ use std::rc::Rc;
 
 use shore_sim::GroupProtocol;
 
-use shore_view::message::{ConnectorNode, SchemaDraft, TableRows};
+use shore_view::message::{ConnectorNode, RecordAddress, SchemaDraft, TableRows};
+
+use super::record_tools::RecordSet;
 
 /// Which dialog is open, and for what. The dialog's component keeps the content of its form.
 #[derive(Clone, Debug, PartialEq)]
@@ -55,6 +57,8 @@ pub enum Dialog {
     },
     ResetOffsets {
         group: Rc<str>,
+        /// The record that the dialog proposes to skip.
+        skipped: Option<RecordAddress>,
     },
     ShareGroupConfigs {
         group: Rc<str>,
@@ -62,6 +66,14 @@ pub enum Dialog {
     Send {
         topic: Option<Rc<str>>,
     },
+    /// Sends a changed copy of one record.
+    EditRecord(RecordSet),
+    Resend(RecordSet),
+    ExportRecords(RecordSet),
+    ImportRecords {
+        topic: Rc<str>,
+    },
+    StackTrace(Rc<str>),
     StreamsConfigs {
         application: Rc<str>,
     },
@@ -100,6 +112,7 @@ impl Dialog {
             Self::DeleteTopic { topic }
             | Self::AlterConfigs { topic }
             | Self::CreatePartitions { topic }
+            | Self::ImportRecords { topic }
             | Self::Reassign { topic, .. }
             | Self::DeleteRecords { topic, .. } => Some(topic),
             _ => None,

@@ -1,7 +1,9 @@
 //! The state of the Flow view, and of the topology in the editor.
 use std::rc::Rc;
 
-use shore_view::message::{Application, ErrorText, Flow, FlowFocus, FlowQuery, Health, NodeContent, TracedRecord};
+use shore_view::message::{
+    Application, ErrorText, Flow, FlowFocus, FlowQuery, Health, NodeContent, Screen, TracedRecord,
+};
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct FlowState {
@@ -118,4 +120,16 @@ impl FlowState {
             }
         }
     }
+}
+
+/// Marks the groups that a finding is about. Only the screen has the findings.
+pub(super) fn with_problems(mut graph: Flow, screen: &Screen) -> Flow {
+    for node in graph.layers.iter_mut().flatten() {
+        let NodeContent::Group(client) = &mut node.content else { continue };
+        let group = screen.groups.iter().find(|group| group.id == client.name);
+        if let Some(problem) = group.and_then(|group| group.live.as_ref()?.problem.clone()) {
+            client.error = Some(problem);
+        }
+    }
+    graph
 }

@@ -15,6 +15,7 @@ mod incident;
 pub mod layout;
 mod learner;
 mod record_list;
+pub mod record_tools;
 pub mod request_faults;
 mod request_kind;
 mod selection;
@@ -24,7 +25,7 @@ pub mod summary;
 mod terminals;
 mod topic_choice;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 
 use shore_base::SmallMap;
@@ -40,13 +41,13 @@ pub use self::flow::{FlowMsg, FlowState};
 pub use self::incident::IncidentState;
 pub use self::learner::{Guide, Notes};
 pub use self::record_list::RecordList;
+use self::record_tools::{Formats, PartitionOffset, RecordChoice, RecordSet, TopicFormats};
 pub use self::request_kind::RequestKind;
 pub use self::selection::Selection;
 pub use self::source::Source;
 pub use self::terminals::{Menu, TerminalMsg, Terminals};
 pub use self::topic_choice::{Excerpt, TopicChoice, shared_prefix};
 use crate::protocol::{FromWorker, LessonProgress, ProjectUpdate, StartError};
-use shore_view::message::format::Format;
 use shore_view::message::{
     Charts, Config, Details, EventEntry, Evidence, Exchange, GroupTimeline, LIVE_LOG_LENGTH, LOG_LENGTH, OutcomeFilter,
     RecordHistory, RecordPage, RecordRef, RecordTape, Samples, SchemaPage, Screen, SecurityPage, SegmentFiles,
@@ -100,7 +101,9 @@ pub struct App {
     /// The last records that the worker has sent, and the id of the query.
     pub records: Option<(u32, Rc<RecordPage>)>,
     /// How the content of records is shown.
-    pub format: Format,
+    pub formats: Rc<TopicFormats>,
+    /// The records that this page has sent again, by the id of their topic.
+    pub resent: SmallMap<Rc<str>, Rc<BTreeSet<PartitionOffset>>>,
     /// Increases when the cluster jumps in time or restarts. Records that were read before may be stale.
     pub jumps: u32,
     pub dialog: Option<Dialog>,
@@ -128,6 +131,8 @@ pub struct App {
     pub marked_micros: Option<u64>,
     /// The page of a running broker shows how to connect, although clients have connected.
     pub shows_address: bool,
+    /// Whether the visitor has chosen the overview of a running broker, or another view. `None` before any choice.
+    pub wants_overview: Option<bool>,
     /// The page of a running broker asks for no updates.
     pub is_frozen: bool,
     /// The last crash of the worker, until it is dismissed.
@@ -243,9 +248,11 @@ pub enum Msg {
     /// Scrolls the events and the metrics of a running broker to a point in time.
     ShowTime(u64),
     ShowAddress(bool),
+    ShowOverview,
     Freeze(bool),
     ShowInternal(bool),
-    Format(Format),
+    SetFormats(Rc<str>, Formats),
+    MarkResent(Rc<str>, Vec<PartitionOffset>),
     Notify {
         text: Rc<str>,
         is_error: bool,
@@ -335,9 +342,11 @@ impl App {
             Msg::ShowEvidence(title, evidence) => next.show_evidence(title, evidence),
             Msg::ShowTime(micros) => next.show_time(micros),
             Msg::ShowAddress(shown) => next.shows_address = shown,
+            Msg::ShowOverview => next.wants_overview = Some(true),
             Msg::Freeze(is_frozen) => next.is_frozen = is_frozen,
             Msg::ShowInternal(shown) => next.show_internal = shown,
-            Msg::Format(format) => next.format = format,
+            Msg::SetFormats(topic, formats) => Rc::make_mut(&mut next.formats).set(topic, formats),
+            Msg::MarkResent(topic, offsets) => next.mark_resent(&topic, offsets),
             Msg::Notify { text, is_error } => next.notify(text, is_error),
             Msg::OfferUndo { text, store } => {
                 next.notify(text, false);
@@ -358,7 +367,10 @@ impl App {
             self.open_editor();
             self.show_challenge_pane(ChallengePane::Code);
         }
-        self.hides_figure |= matches!(message, FlowMsg::Show(_));
+        if matches!(message, FlowMsg::Show(_)) {
+            self.hides_figure = true;
+            self.wants_overview = Some(false);
+        }
         if matches!(message, FlowMsg::Show(_)) && self.shows_comparison() {
             Rc::make_mut(&mut self.compare).is_shown = false;
         }
@@ -395,6 +407,12 @@ impl App {
     /// Whether the Compare view takes the place of the stage.
     pub fn shows_comparison(&self) -> bool {
         self.compare.is_shown && self.compare.open_run.is_none()
+    }
+
+    /// Whether the overview of a running broker takes the place of the stage. It is the default with several topics.
+    pub fn shows_overview(&self) -> bool {
+        let own_topics = self.screen.topics.iter().filter(|topic| !topic.name.starts_with('_'));
+        self.screen.live.is_some() && self.wants_overview.unwrap_or(own_topics.count() > 1)
     }
 
     /// Whether the cluster is the one in the browser's storage.
@@ -459,6 +477,12 @@ impl App {
         }
     }
 
+    fn mark_resent(&mut self, topic: &str, offsets: impl IntoIterator<Item = PartitionOffset>) {
+        if let Some(topic) = self.screen.topic(topic) {
+            Rc::make_mut(self.resent.entry(topic.id.clone()).or_default()).extend(offsets);
+        }
+    }
+
     fn close_dialog(&mut self) {
         self.dialog = None;
         self.command = None;
@@ -476,6 +500,7 @@ impl App {
             FromWorker::Opened => {
                 self.worker_state = WorkerState::Running;
                 self.screen = Screen::default();
+                self.resent.clear();
                 self.log.clear();
                 self.events.clear();
                 self.jumps += 1;
@@ -483,6 +508,7 @@ impl App {
             FromWorker::StartFailed(error) => self.worker_state = WorkerState::StartFailed(error),
             FromWorker::Delta(mut delta) => {
                 if delta.has_jumped {
+                    self.resent.clear();
                     self.log.clear();
                     self.events.clear();
                     self.jumps += 1;
@@ -492,6 +518,11 @@ impl App {
                     self.add_event(event);
                 }
                 self.screen.apply(*delta);
+                if self.wants_overview.is_none() && self.shows_overview() {
+                    self.wants_overview = Some(true);
+                    // The overview lists the findings, and needs the height.
+                    self.is_drawer_closed |= self.tab == Tab::Advice;
+                }
                 for exchange in exchanges {
                     self.add_exchange(exchange);
                 }
@@ -553,7 +584,7 @@ impl App {
             Details::Flow(applications, graph) => {
                 let flow = Rc::make_mut(&mut self.flow);
                 flow.applications = applications.into();
-                flow.graph = graph.map(Rc::new);
+                flow.graph = graph.map(|graph| Rc::new(flow::with_problems(graph, &self.screen)));
             }
             Details::Segments(files) => self.segments = Rc::new(files),
             Details::Samples(samples) => self.samples = samples,
@@ -586,6 +617,11 @@ impl App {
             (None, Err(reason)) => self.notify(reason, true),
             (command, Ok(text)) => {
                 if command.is_some() {
+                    if let Some(Dialog::EditRecord(RecordSet { topic, choice: RecordChoice::Listed(offsets) })) =
+                        self.dialog.take()
+                    {
+                        self.mark_resent(&topic, offsets);
+                    }
                     self.close_dialog();
                 }
                 // In a lesson, the tasks report each success.
@@ -617,6 +653,9 @@ impl App {
     /// Events name a client without its kind, and select it as a producer.
     fn resolve_client(&self, selection: Selection) -> Selection {
         let Selection::Producer { name } = &selection else { return selection };
+        if let Some(pool) = self.screen.producers.iter().find(|producer| producer.includes(name)) {
+            return Selection::Producer { name: pool.name.clone() };
+        }
         let mut as_members =
             self.screen.groups.iter().map(|group| Selection::Member { group: group.id.clone(), name: name.clone() });
         let member = as_members.find(|member| self.selection_exists(member));

@@ -5,6 +5,7 @@ mod defaults;
 mod fields;
 mod json;
 mod rewrite;
+mod sample;
 
 use apache_avro::Schema;
 use apache_avro::reader::datum::GenericDatumReader;

@@ -5,6 +5,7 @@ mod constraints;
 mod documents;
 mod unevaluated;
 mod validate;
+mod values;
 
 use std::collections::BTreeMap;
 

@@ -31,7 +31,7 @@ impl Protobuf {
             // Each field has a default.
             let Some(value) = available.get(field.name()) else { continue };
             let mismatch = || format!("{} cannot hold {value}; change its type", field.full_name());
-            let converted = convert_scalar(&field, value).ok_or_else(mismatch)?;
+            let converted = convert_scalar(&field.kind(), value).ok_or_else(mismatch)?;
             message.try_set_field(&field, converted).map_err(|_| mismatch())?;
         }
         let first_message_index = vec![0];
@@ -55,9 +55,8 @@ fn locate_next(message: &MessageDescriptor, rest: &mut &[u8]) -> Option<Span> {
     Some(Span::new(name, length_before - rest.len(), &format!("field {number}, {encoding}")))
 }
 
-fn convert_scalar(field: &FieldDescriptor, value: &Json) -> Option<Value> {
-    Some(match field.kind() {
-        _ if field.is_list() => return None,
+pub(super) fn convert_scalar(kind: &Kind, value: &Json) -> Option<Value> {
+    Some(match kind {
         Kind::String => Value::String(value.as_str()?.to_owned()),
         Kind::Bool => Value::Bool(value.as_bool()?),
         Kind::Int32 | Kind::Sint32 | Kind::Sfixed32 => Value::I32(value.as_i64()?.try_into().ok()?),

@@ -2,6 +2,7 @@
 
 mod compatibility;
 mod decode;
+mod encode;
 mod fields;
 mod print;
 mod validate;

@@ -53,6 +53,8 @@ actions! {
         /// Sets the next offset that a group without members reads in each partition of a topic. -2 is the first
         /// offset, -1 the high watermark.
         "reset-offsets" => ResetOffsets { group: String, topic: String, offset: i64 },
+        /// Like `reset-offsets`, with an offset for each of some partitions.
+        "set-offsets" => SetOffsets { group: String, topic: String, offset: BTreeMap<String, String> },
         /// Spreads all partitions evenly over the running brokers, and the replicas of each over the racks.
         "spread-partitions" => SpreadPartitions,
     }
@@ -78,6 +80,12 @@ impl AdminAction {
         Self::CreateTopic { name: name.to_owned(), partitions, replication, assignment: Vec::new(), config }
     }
 
+    /// Sets the offsets of a group, by partition.
+    pub fn set_offsets(group: String, topic: String, offsets: &BTreeMap<i32, i64>) -> Self {
+        let offset = offsets.iter().map(|(partition, offset)| (partition.to_string(), offset.to_string()));
+        Self::SetOffsets { group, topic, offset: offset.collect_map() }
+    }
+
     /// The admin client is created on first use.
     pub(super) fn perform(self, engine: &mut Engine) -> Result<ActionId, ActionError> {
         if let Self::CreateTopic { partitions, replication, assignment, .. } = &self
@@ -87,7 +95,7 @@ impl AdminAction {
             return Err("an assignment decides the partitions and the replication; leave those out".into());
         }
         let success_message = self.success_message();
-        let call = self.into_call(engine);
+        let call = self.into_call(engine)?;
         Ok(send_calls(engine, vec![call], success_message))
     }
 
@@ -107,13 +115,15 @@ impl AdminAction {
             }
             Self::Reassign { topic, partition, .. } => format!("Moving {topic}-{partition}"),
             Self::ElectLeader { topic, partition, .. } => format!("Elected a leader for {topic}-{partition}"),
-            Self::ResetOffsets { group, topic, .. } => format!("Reset the offsets of {group} for {topic}"),
+            Self::ResetOffsets { group, topic, .. } | Self::SetOffsets { group, topic, .. } => {
+                format!("Reset the offsets of {group} for {topic}")
+            }
             Self::SpreadPartitions => "Spreading the partitions over all brokers".to_owned(),
         }
     }
 
-    fn into_call(self, engine: &Engine) -> AnyCall {
-        match self {
+    fn into_call(self, engine: &Engine) -> Result<AnyCall, String> {
+        Ok(match self {
             Self::CreateTopic { name, partitions, replication, assignment, config } => {
                 let configs = config.into_iter().collect();
                 let replicas = (0..).zip(assignment.into_iter().map(|Replicas(brokers)| brokers)).collect();
@@ -133,12 +143,15 @@ impl AdminAction {
                 calls::elect_leaders(Some(&[TopicPartition::new(topic, partition)]), unclean).into()
             }
             Self::ResetOffsets { group, topic, offset } => {
-                calls::commit_offsets(&group, resolve_offsets(engine, &topic, offset)).into()
+                calls::commit_offsets(&group, resolve_offsets(engine, &topic, |_| Some(offset))).into()
+            }
+            Self::SetOffsets { group, topic, offset } => {
+                calls::commit_offsets(&group, resolve_each_offset(engine, &topic, &offset)?).into()
             }
             Self::SpreadPartitions => {
                 calls::reassign(spread_partitions(engine).into_iter().map(|(at, replicas)| (at, Some(replicas)))).into()
             }
-        }
+        })
     }
 }
 
@@ -183,14 +196,37 @@ pub(super) fn newest_view(engine: &Engine) -> Option<NodeView> {
     ready.max_by_key(|view| (!view.topics.is_empty(), view.controller.high_watermark))
 }
 
-/// Clamps `offset` to the log of each of a topic's partitions. Skips partitions without a leader.
-fn resolve_offsets(engine: &Engine, topic: &str, offset: i64) -> BTreeMap<TopicPartition, i64> {
+fn resolve_each_offset(
+    engine: &Engine,
+    topic: &str,
+    texts: &BTreeMap<String, String>,
+) -> Result<BTreeMap<TopicPartition, i64>, String> {
+    const FORM: &str = "write each offset as offset.PARTITION=OFFSET, with whole numbers";
+    let mut wanted = BTreeMap::<i32, i64>::new();
+    for (partition, offset) in texts {
+        wanted.insert(partition.parse().map_err(|_| FORM)?, offset.parse().map_err(|_| FORM)?);
+    }
+    let resolved = resolve_offsets(engine, topic, |partition| wanted.get(&partition).copied());
+    match wanted.keys().find(|index| resolved.keys().all(|at| at.partition != **index)) {
+        Some(index) => Err(format!("{topic}-{index} does not exist, or has no leader")),
+        None if wanted.is_empty() => Err(FORM.to_owned()),
+        None => Ok(resolved),
+    }
+}
+
+/// Clamps the offset of each of a topic's partitions to its log. Skips partitions without an offset or a leader.
+fn resolve_offsets(
+    engine: &Engine,
+    topic: &str,
+    offset_of: impl Fn(i32) -> Option<i64>,
+) -> BTreeMap<TopicPartition, i64> {
     let partitions = |view: &NodeView| {
         let topic = view.topics.iter().find(|candidate| &*candidate.name == topic)?;
         Some(topic.partitions.iter().map(|partition| (partition.partition, partition.leader)).collect::<Vec<_>>())
     };
     let leaders = newest_view(engine).as_ref().and_then(partitions).unwrap_or_default();
     let resolve = |(partition, leader): (i32, i32)| {
+        let offset = offset_of(partition)?;
         let view = engine.node(NodeId(leader))?.view();
         let topic = view.topics.iter().find(|candidate| &*candidate.name == topic)?;
         let found = topic.partitions.iter().find(|candidate| candidate.partition == partition)?;

@@ -8,6 +8,7 @@ mod client;
 mod connect;
 mod group;
 mod record;
+mod record_lines;
 pub mod reference;
 mod registry;
 mod security;
@@ -35,6 +36,7 @@ pub(crate) use client::Launch;
 pub use connect::ConnectAction;
 pub use group::GroupAction;
 pub use record::RecordSpec;
+pub use record_lines::{RecordLine, RecordsAction};
 pub use registry::{FormatName, RegistryAction};
 pub use security::{SecurityAction, configure_node};
 pub use terminal::TerminalAction;
@@ -67,6 +69,8 @@ pub enum Action {
     Group(GroupAction),
     /// Sends one record.
     Send(RecordSpec),
+    /// Sends several records with any bytes.
+    Records(RecordsAction),
     /// Pauses or resumes the clock, or changes its speed.
     Clock(ClockAction),
     /// Acts on a terminal.
@@ -140,6 +144,9 @@ impl Action {
         if let Some(record) = RecordSpec::read(fields)? {
             return Ok(Self::Send(record));
         }
+        if let Some(action) = RecordsAction::read(fields)? {
+            return Ok(Self::Records(action));
+        }
         if let Some(action) = ClockAction::read(fields)? {
             return Ok(Self::Clock(action));
         }
@@ -172,6 +179,7 @@ impl Action {
             (ClientAction::VERBS, ClientAction::DOCS),
             (GroupAction::VERBS, GroupAction::DOCS),
             (RecordSpec::VERBS, RecordSpec::DOCS),
+            (RecordsAction::VERBS, RecordsAction::DOCS),
             (ClockAction::VERBS, ClockAction::DOCS),
             (TerminalAction::VERBS, TerminalAction::DOCS),
             (ConnectAction::VERBS, ConnectAction::DOCS),
@@ -213,6 +221,7 @@ impl Action {
             Self::Client(name, action) => action.write(Line::new(action.verb()).field("actor", name)),
             Self::Group(action) => action.write(Line::new(action.verb())),
             Self::Send(record) => record.write(Line::new(record.verb())),
+            Self::Records(action) => action.write(Line::new(action.verb())),
             Self::Clock(action) => action.write(Line::new(action.verb())),
             Self::Connect(action) => action.write(Line::new(action.verb())),
             Self::Terminal(action) => action.write(Line::new(action.verb())),
@@ -274,6 +283,7 @@ impl Action {
             Self::Security(action) => return Ok(action.perform(engine)?),
             Self::Registry(action) => return action.perform(engine).map(Some),
             Self::Send(record) => return record.send(engine).map(Some),
+            Self::Records(action) => return action.perform(engine).map(Some),
             Self::Node(node, action) => engine.act_on_node(node, action)?,
             Self::RollingRestart(action) => engine.act_on_restarts(action)?,
             Self::Link(action) => engine.act_on_link(action)?,

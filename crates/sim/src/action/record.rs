@@ -8,6 +8,7 @@ use shore_engine::action::ActionError;
 use shore_engine::action::syntax::{Fields, Line, ParseActionError};
 use shore_engine::action::verbs::Verbs;
 
+use super::RecordLine;
 use super::client::with_producer;
 use crate::apps::producer::ProducerApp;
 use crate::world::CONSOLE;
@@ -60,15 +61,38 @@ impl Verbs for RecordSpec {
 }
 
 impl RecordSpec {
-    /// The console producer is created on first use.
-    pub(super) fn send(self, engine: &mut Engine) -> Result<ActionId, ActionError> {
-        let id = engine.take_action_id();
-        let name = self.by.clone().unwrap_or_else(|| CONSOLE.to_owned());
-        if name == CONSOLE && engine.find_actor(CONSOLE).is_none() {
-            engine.add_host_app(CONSOLE, ProducerApp::console(engine.host_client_config(CONSOLE), engine.now()));
+    /// The record, without its topic and its producer.
+    pub fn into_line(self) -> RecordLine {
+        RecordLine {
+            partition: self.partition,
+            key: self.key.map(Into::into),
+            value: self.value.map(Into::into),
+            headers: self.headers.into_iter().map(|(name, value)| (name, Some(value.into()))).collect(),
+            ..RecordLine::default()
         }
-        let clock = engine.clock();
-        let sent = with_producer(engine, &name, |producer| producer.send(clock, self, id))?;
-        sent.map(|()| id)
     }
+
+    pub(super) fn send(self, engine: &mut Engine) -> Result<ActionId, ActionError> {
+        let topic = self.topic.clone();
+        send_records(engine, self.by.clone(), &topic, vec![self.into_line()])
+    }
+}
+
+/// Without a name in `by`, the console producer sends them. It is created on first use.
+pub(super) fn send_records(
+    engine: &mut Engine,
+    by: Option<String>,
+    topic: &str,
+    records: Vec<RecordLine>,
+) -> Result<ActionId, ActionError> {
+    let id = engine.take_action_id();
+    let name = by.unwrap_or_else(|| CONSOLE.to_owned());
+    if name == CONSOLE && engine.find_actor(CONSOLE).is_none() {
+        engine.add_host_app(CONSOLE, ProducerApp::console(engine.host_client_config(CONSOLE), engine.now()));
+    }
+    let clock = engine.clock();
+    let sent = with_producer(engine, &name, |producer| {
+        records.into_iter().try_for_each(|record| producer.send(clock, topic, record, id))
+    })?;
+    sent.map(|()| id)
 }

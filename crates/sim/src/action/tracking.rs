@@ -35,7 +35,7 @@ impl Action {
                 moves.chain([reported]).collect()
             }
             Self::Security(SecurityAction::ConfigureNodes { .. }) => Vec::new(),
-            Self::Admin(_) | Self::Security(_) | Self::Registry(_) | Self::Send(_) => vec![reported],
+            Self::Admin(_) | Self::Security(_) | Self::Registry(_) | Self::Send(_) | Self::Records(_) => vec![reported],
             Self::Connect(ConnectAction::Sql { .. } | ConnectAction::AppendLine { .. }) => Vec::new(),
             Self::Connect(_) => vec![reported],
             Self::Node(node, NodeAction::Start) => vec![Condition::NodeReady(*node)],

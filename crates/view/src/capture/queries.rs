@@ -99,6 +99,11 @@ pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromCluster {
         }
         // Without the topic, there are no records either.
         Query::Records(query) => Details::Records(records::read(query, world, &nodes(), recovered).unwrap_or_default()),
+        Query::WholeRecords(query) => {
+            Details::Records(records::read_whole(query, world, &observer.nodes(world), recovered).unwrap_or_default())
+        }
+        Query::SchemaChoices => Details::SchemaChoices(observer.nodes(world).schemas.choices()),
+        Query::Convert { id, conversion } => Details::Converted(observer.nodes(world).schemas.convert(*id, conversion)),
         Query::Record { topic, partition, offset } => {
             match records::record_at(topic, *partition, *offset, world, &nodes(), recovered) {
                 Some(record) => Details::Record(record),

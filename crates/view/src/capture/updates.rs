@@ -136,13 +136,18 @@ fn count_findings(screen: &mut Screen, findings: &[Finding]) {
         findings.iter().filter(|it| !it.is_resolved && is_about(it)).count() as u32
     };
     for producer in screen.producers.iter_mut().map(Rc::make_mut) {
+        let own = count(&|it| it.group.is_none() && it.client.as_ref().is_some_and(|name| producer.includes(name)));
         if let Some(live) = &mut producer.live {
-            Rc::make_mut(live).findings = count(&|it| it.group.is_none() && it.client.as_ref() == Some(&producer.name));
+            Rc::make_mut(live).findings = own;
         }
     }
     for group in screen.groups.iter_mut().map(Rc::make_mut) {
         if let Some(live) = &mut group.live {
-            Rc::make_mut(live).findings = count(&|it| it.group.as_ref() == Some(&group.id));
+            let is_about = |finding: &Finding| finding.group.as_ref() == Some(&group.id);
+            let live = Rc::make_mut(live);
+            live.findings = count(&is_about);
+            live.problem =
+                findings.iter().filter(|it| !it.is_resolved && is_about(it)).find_map(|it| it.group_state.clone());
         }
     }
 }

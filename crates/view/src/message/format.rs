@@ -1,9 +1,9 @@
-//! The content of records as text, JSON or hex.
+//! The content of records as text, JSON, hex or an integer.
 
 use super::Content;
 use crate::text;
 
-/// How the visitor wants to see keys, values and headers.
+/// How the visitor wants to see keys or values.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Format {
     /// UTF-8, with escapes for invisible characters and invalid bytes.
@@ -13,17 +13,25 @@ pub enum Format {
     Json,
     /// Two digits per byte. The record panel shows a hex dump.
     Hex,
+    /// Big-endian, as Kafka's serializers write it. Content of another length is shown as hex.
+    Integer,
 }
 
 impl Format {
-    /// In the order of their buttons.
-    pub const ALL: [Self; 3] = [Self::Text, Self::Json, Self::Hex];
+    /// In the order of their menu.
+    pub const ALL: [Self; 4] = [Self::Json, Self::Text, Self::Integer, Self::Hex];
 
-    /// The text of its button.
+    /// The inverse of [`Self::label`].
+    pub fn from_label(label: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|format| format.label() == label)
+    }
+
+    /// Its name in the menu.
     pub fn label(self) -> &'static str {
         match self {
             Self::Text => "Text",
-            Self::Json => "JSON",
+            Self::Json => "Automatic",
+            Self::Integer => "Integer",
             Self::Hex => "Hex",
         }
     }
@@ -37,7 +45,8 @@ pub fn line(content: &Content, format: Format) -> String {
     let content = if format == Format::Json { content.readable() } else { content };
     let prefix = &content.bytes[..content.bytes.len().min(MAX_LINE_BYTES)];
     let mut line = match format {
-        Format::Hex => prefix.iter().map(|byte| format!("{byte:02x} ")).collect(),
+        Format::Integer if let Some(number) = whole_integer(content) => number.to_string(),
+        Format::Hex | Format::Integer => prefix.iter().map(|byte| format!("{byte:02x} ")).collect(),
         Format::Json if is_json(content) => text::escape(&minify(prefix), usize::MAX),
         Format::Json | Format::Text => text::escape(trim_partial_char(prefix, content), usize::MAX),
     };
@@ -58,10 +67,22 @@ pub fn line(content: &Content, format: Format) -> String {
 pub fn full(content: &Content, format: Format) -> String {
     let content = if format == Format::Json { content.readable() } else { content };
     match format {
-        Format::Hex => hex(&content.bytes),
+        Format::Integer if let Some(number) = whole_integer(content) => number.to_string(),
+        Format::Hex | Format::Integer => hex(&content.bytes),
         Format::Json if is_json(content) => escape_lines(&pretty_print(&content.bytes)),
         Format::Json | Format::Text => escape_lines(trim_partial_char(&content.bytes, content)),
     }
+}
+
+/// A signed big-endian integer of one to eight bytes.
+pub(super) fn integer(content: &Content) -> Option<i64> {
+    let (first, rest) = content.bytes.split_first().filter(|_| content.len <= 8)?;
+    Some(rest.iter().fold(i64::from(*first as i8), |number, byte| number << 8 | i64::from(*byte)))
+}
+
+/// A short, an int or a long.
+fn whole_integer(content: &Content) -> Option<i64> {
+    integer(content).filter(|_| matches!(content.len, 2 | 4 | 8))
 }
 
 fn escape_lines(bytes: &[u8]) -> String {
@@ -221,6 +242,8 @@ mod tests {
         assert_eq!(full(&content(b"a\tb\nc\r\0"), Format::Text), "a\tb\nc\\u{d}\\u{0}");
         assert_eq!(line(&content("\u{202e}x\n".as_bytes()), Format::Text), "\\u{202e}x\\n");
         assert_eq!(line(&content(&[0, 255]), Format::Hex), "00 ff");
+        let integers = [&[0, 0, 1, 0][..], &[255; 8], b"two"].map(|bytes| line(&content(bytes), Format::Integer));
+        assert_eq!(integers, ["256", "-1", "74 77 6f"]);
         assert_eq!(full(&content(b"kafka\0shore"), Format::Hex).lines().count(), 2);
         let long = line(&content("\u{e9}".repeat(500).as_bytes()), Format::Text);
         assert_eq!(long, format!("{}…", "\u{e9}".repeat(120)));

@@ -55,6 +55,8 @@ pub struct LiveStatus {
     pub has_had_clients: bool,
     /// The broker still reads its logs to count their records, so counts and lags can be too high.
     pub is_counting: bool,
+    /// The topics that got records in the last seconds, with their rates in thousandths of a record per second.
+    pub topic_rates: Vec<(Rc<str>, u32)>,
     /// Warnings first, and resolved findings last.
     pub findings: Vec<Finding>,
     /// The mistakes that no client has made.
@@ -79,8 +81,10 @@ pub struct Address {
 /// A client as the brokers see it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LiveClient {
-    /// The client id as it is in the requests.
+    /// The client id as it is in the requests. For a pool, it is the beginning that all ids share.
     pub id: Rc<str>,
+    /// The names of the producers in a pool. Empty for a single client.
+    pub pool: Vec<Rc<str>>,
     /// The name and the version. `None` if the client has not reported them.
     pub software: Option<Rc<str>>,
     pub is_connected: bool,
@@ -99,10 +103,14 @@ pub struct LiveGroup {
     pub stable_seconds: Option<u64>,
     /// In records, as `GET /lag` counts them.
     pub lag: Option<super::GroupLag>,
+    /// The parts of that lag.
+    pub topic_lags: Vec<(Rc<str>, i64)>,
     /// Newest first.
     pub rebalances: Vec<RebalanceRow>,
     /// The number of findings about it that are not resolved.
     pub findings: u32,
+    /// The [`Finding::group_state`] of the first of them that has one.
+    pub problem: Option<Rc<str>>,
 }
 
 /// A rebalance, without the partitions that have moved.
@@ -132,9 +140,25 @@ pub struct Finding {
     pub requests: Evidence,
     /// The code to use, in the spelling of the client's library. Empty if no setting helps.
     pub setting: Rc<str>,
+    /// For the Java client: the same in Spring Boot's properties.
+    pub spring_setting: Rc<str>,
     pub note: Rc<str>,
     /// The name and the title of a lesson.
     pub lesson: (Rc<str>, Rc<str>),
+    /// The record at which a group is stuck.
+    pub record: Option<RecordAddress>,
+    /// Otherwise it is only the first record that the group has not committed, and a neighbour can be the cause.
+    pub is_record_certain: bool,
+    /// What the page says in place of the group's state, such as `stuck`.
+    pub group_state: Option<Rc<str>>,
+}
+
+/// Where a record is stored.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecordAddress {
+    pub topic: Rc<str>,
+    pub partition: i32,
+    pub offset: i64,
 }
 
 /// The requests behind a [`Finding`].

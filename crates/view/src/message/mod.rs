@@ -12,6 +12,7 @@
 mod application;
 mod chart_axis;
 mod connect;
+pub mod dead_letter;
 mod delta;
 mod event;
 mod exchange;
@@ -60,7 +61,7 @@ pub use self::history::{Branch, EventMark, History};
 pub use self::key_hues::{KeyHues, MAX_HUES};
 pub use self::live::{
     Address, Evidence, Finding, GroupTimeline, HeartbeatLane, LiveClient, LiveGroup, LiveRequest, LiveResponse,
-    LiveStatus, RebalanceRow, ToBroker,
+    LiveStatus, RebalanceRow, RecordAddress, ToBroker,
 };
 pub use self::metrics::{Chart, ChartUnit, Charts, MetricsQuery, Series};
 pub use self::node::{DiskState, Faults, MachineMetrics, Node, NodeState};
@@ -75,8 +76,8 @@ pub use self::records::{
     Content, Direction, Offsets, Record, RecordFilter, RecordPage, RecordPart, RecordQuery, SeekTarget,
 };
 pub use self::schemas::{
-    ByteLayout, DiffLine, FieldBytes, RegistryCard, RejectedChange, Samples, SchemaDraft, SchemaFormat, SchemaPage,
-    SchemaQuery, SubjectDetails, Verdict, VersionSummary,
+    ByteLayout, Conversion, DiffLine, FieldBytes, RegistryCard, RejectedChange, Samples, SchemaChoice, SchemaDraft,
+    SchemaFormat, SchemaPage, SchemaQuery, SubjectDetails, Verdict, VersionSummary,
 };
 pub use self::screen::{BackgroundTasks, Clock, Outage, Screen, Storage};
 pub use self::security::{

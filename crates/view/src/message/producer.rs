@@ -46,6 +46,11 @@ pub struct Producer {
 }
 
 impl Producer {
+    /// Whether this is the card of the client with this name.
+    pub fn includes(&self, name: &Rc<str>) -> bool {
+        self.name == *name || self.live.as_ref().is_some_and(|live| live.pool.contains(name))
+    }
+
     /// Whether a task of Kafka Connect has created the producer.
     pub fn belongs_to_connector(&self) -> bool {
         self.belongs_to_program()

@@ -27,6 +27,15 @@ pub enum Query {
     },
     /// A page of a topic's records.
     Records(RecordQuery),
+    /// Like `Records`, with all their bytes and nothing decoded.
+    WholeRecords(RecordQuery),
+    /// All versions of all subjects.
+    SchemaChoices,
+    /// Uses the schema with this id.
+    Convert {
+        id: i32,
+        conversion: super::Conversion,
+    },
     /// A record with its whole content.
     Record {
         topic: Rc<str>,
@@ -95,6 +104,9 @@ pub enum Details {
     Segments(SegmentFiles),
     Schemas(Rc<SchemaPage>),
     Samples(Rc<Samples>),
+    SchemaChoices(Vec<super::SchemaChoice>),
+    /// The bytes, or the text as UTF-8.
+    Converted(Result<Vec<u8>, String>),
     Security(Rc<SecurityPage>),
     GroupTimeline(Rc<super::GroupTimeline>),
     Metrics(Charts),

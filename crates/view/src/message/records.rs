@@ -150,6 +150,11 @@ impl Content {
 }
 
 impl Record {
+    /// Whether a consumer with `read_committed` gets it.
+    pub fn is_committed(&self) -> bool {
+        matches!(self.state, BatchState::Plain | BatchState::Committed)
+    }
+
     /// Whether this is the marker that ended a transaction.
     pub fn is_marker(&self) -> bool {
         matches!(self.state, BatchState::CommitMarker | BatchState::AbortMarker)

@@ -128,3 +128,24 @@ pub struct FieldBytes {
     pub first_bytes: Vec<u8>,
     pub length: usize,
 }
+
+/// A version of a subject, with which a record can be sent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SchemaChoice {
+    pub id: i32,
+    pub subject: String,
+    pub version: i32,
+    pub format: SchemaFormat,
+}
+
+/// What to do with a schema. Bytes begin with the schema id, and texts are JSON.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Conversion {
+    Sample,
+    Decode(Rc<[u8]>),
+    /// `original` is the content that the text was decoded from.
+    Encode {
+        text: Rc<str>,
+        original: Option<Rc<[u8]>>,
+    },
+}

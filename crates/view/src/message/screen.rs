@@ -11,6 +11,7 @@ use super::{
     Group, GroupLag, GroupType, History, LagOrigin, Member, Node, NodeState, Partition, Producer, Rebalance,
     RegistryCard, Subject, Topic, Transaction,
 };
+use crate::names;
 
 /// Everything that is always drawn. The page asks for details with a [`Query`](super::Query).
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -87,6 +88,15 @@ impl Screen {
     /// Finds a topic by its name, including internal topics.
     pub fn topic(&self, name: &str) -> Option<&Rc<Topic>> {
         self.topics.iter().find(|topic| &*topic.name == name)
+    }
+
+    /// The topic of a retry or dead-letter topic, or the application of an internal topic of Kafka Streams. `None`
+    /// unless that exists.
+    pub fn owner_of<'a>(&'a self, topic: &'a str) -> Option<&'a str> {
+        match names::split_error_topic(topic) {
+            Some((_, original)) => self.topic(original).map(|_| self.owner_of(original).unwrap_or(original)),
+            None => names::application_of(topic, self.groups.iter().map(|group| &*group.id)),
+        }
     }
 
     /// Finds a member by its [`Member::name`].

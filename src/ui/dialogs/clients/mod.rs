@@ -7,15 +7,14 @@ use std::rc::Rc;
 
 use shore_base::Duration;
 use shore_page::state::App;
-use shore_sim::{Action, AdminAction, ClientSpec, ConsumerSpec, ProducerSpec};
+use shore_sim::{Action, ClientSpec, ConsumerSpec, ProducerSpec};
 use yew::prelude::*;
 
 use self::consumer::{ASSIGNORS, ProtocolField, common_consumer_fields, other_consumer_fields, read_consumer};
 pub use self::consumer::{AddConsumer, ExistingGroup, GroupSettings};
 pub use self::producer::{AddProcessor, AddProducer};
 use self::producer::{LoadFields, common_producer_fields, other_producer_fields, read_producer};
-use super::frame::{Form, Frame, Input, OnSubmit, expert_settings};
-use super::records::TopicField;
+use super::frame::{Form, Frame, OnSubmit, expert_settings};
 use super::use_preset;
 
 const ON: &str = "on";
@@ -84,47 +83,6 @@ fn changes_expert_setting(old: &ClientSpec, new: &ClientSpec) -> bool {
             ConsumerSpec { protocol, pace, commit, commit_every, auto_commit, ..old.clone() } != *new
         }
         _ => false,
-    }
-}
-
-#[derive(PartialEq, Properties)]
-pub struct ResetProps {
-    pub group: Rc<str>,
-    /// The topics that the group has read.
-    pub topics: Vec<Rc<str>>,
-}
-
-#[component]
-pub fn ResetOffsets(props: &ResetProps) -> Html {
-    let preset = use_preset(|action| match action {
-        Action::Admin(AdminAction::ResetOffsets { topic, offset, .. }) => Some((Rc::<str>::from(&**topic), *offset)),
-        _ => None,
-    });
-    let (topic, offset) = (*preset).clone().unzip();
-    let onsubmit = {
-        let group = props.group.to_string();
-        OnSubmit::from(move |form: Form| {
-            let offset = form.text("offset").parse().or(form.text("position").parse()).ok()?;
-            let group = group.clone();
-            let topic = form.text("topic");
-            Some(Action::Admin(AdminAction::ResetOffsets { group, topic, offset }).into())
-        })
-    };
-    let positions = [("-2", "the first record"), ("-1", "the next new record")];
-    let offset = offset.filter(|offset| *offset >= 0).map(|offset| offset.to_string()).unwrap_or_default();
-    html! {
-        <Frame title={format!("Reset the offsets of {}", props.group)} action="Reset" {onsubmit}>
-            <TopicField topics={props.topics.clone()} selected={topic} />
-            <div class="pair">
-                { select_field("position", "Continue with", &positions, "-2") }
-                <label class="field"><span>{ "Or with offset" }</span>
-                    <Input kind="number" name="offset" min="0" placeholder="none" value={offset} />
-                </label>
-            </div>
-            <p class="small muted">
-                { "This applies to every partition of the topic. The group must have no members." }
-            </p>
-        </Frame>
     }
 }
 

@@ -3,4 +3,5 @@
 pub mod outcomes;
 pub mod racks;
 pub mod replica;
+pub mod service;
 pub mod topics;

@@ -17,7 +17,7 @@ use shore_engine::action::ActionError;
 use self::serializer::Serializer;
 use super::generator::fill_to_size;
 use super::transactions::{Readiness, TransactionDriver};
-use crate::action::RecordSpec;
+use crate::action::RecordLine;
 
 pub use spec::{Burst, HotKey, ProducerSpec};
 
@@ -299,23 +299,17 @@ impl ProducerApp {
         }
     }
 
-    /// Sends the record of an action.
-    pub fn send(&mut self, clock: Clock, record: RecordSpec, action: ActionId) -> Result<(), ActionError> {
-        let key = record.key.map(Bytes::from);
-        let value = record.value.map(Bytes::from);
-        let sent = Record {
-            partition: record.partition,
-            timestamp: clock.wall.as_millis(),
-            key: key.clone(),
-            value: value.clone(),
-            headers: record.headers.into_iter().map(|(name, value)| (name, Some(value.into()))).collect(),
-        };
-        let id = self.producer.send(clock.now, &record.topic, sent).map_err(|error| error.to_string())?;
+    /// Sends a record of an action.
+    pub fn send(&mut self, clock: Clock, topic: &str, record: RecordLine, action: ActionId) -> Result<(), ActionError> {
+        let RecordLine { partition, timestamp, key, value, headers, .. } = record;
+        let timestamp = timestamp.unwrap_or(clock.wall.as_millis());
+        let sent = Record { partition, timestamp, key: key.clone(), value: value.clone(), headers };
+        let id = self.producer.send(clock.now, topic, sent).map_err(|error| error.to_string())?;
         self.sent += 1;
         self.pending_actions.insert(id.0, action);
         let values = vec![value.unwrap_or_default()];
         let keys = vec![key];
-        self.events.push_back(ActorEvent::Produced { topic: record.topic, first: id.0, values, keys });
+        self.events.push_back(ActorEvent::Produced { topic: topic.to_owned(), first: id.0, values, keys });
         Ok(())
     }
 
@@ -339,10 +333,15 @@ impl ProducerApp {
         event
     }
 
-    /// Reports the outcome of the actions that sent these records.
+    /// An action is done when all its records are acknowledged, or one has failed.
     fn report_done(&mut self, numbers: &[u64], result: impl Fn() -> Result<String, String>) {
-        for action in numbers.iter().filter_map(|number| self.pending_actions.remove(number)) {
-            self.events.push_back(ActorEvent::Done { action, result: result() });
+        for number in numbers {
+            let Some(action) = self.pending_actions.remove(number) else { continue };
+            let result = result();
+            if result.is_err() || self.pending_actions.values().all(|other| *other != action) {
+                self.pending_actions.retain(|_, other| *other != action);
+                self.events.push_back(ActorEvent::Done { action, result });
+            }
         }
     }
 }

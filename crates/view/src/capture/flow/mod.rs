@@ -107,16 +107,25 @@ impl<'a> Capture<'a> {
         let is_application =
             |group: &Group| !group.has_plain_consumers() && applications.iter().any(|it| it.id == group.id);
         for group in self.screen.groups.iter().filter(|group| !is_application(group)) {
-            if !self.is_connect_group(&group.id) {
+            let topics = group.topics();
+            let is_folded = !topics.is_empty() && topics.iter().all(|topic| self.is_folded(topic));
+            if !self.is_connect_group(&group.id) && !is_folded {
                 self.add_group(group, &lags);
             }
         }
         let is_of_application =
             |name: &str| applications.iter().any(|application| is_internal_topic(name, &application.id));
         for topic in self.screen.topics.iter().filter(|topic| !topic.internal && !is_of_application(&topic.name)) {
-            let id = self.add_topic(&topic.name);
-            self.flow.omitted_topics += usize::from(self.graph.find(&id).is_none());
+            if !self.is_folded(&topic.name) {
+                let id = self.add_topic(&topic.name);
+                self.flow.omitted_topics += usize::from(self.graph.find(&id).is_none());
+            }
         }
+    }
+
+    /// A real service has many retry, dead-letter and internal topics. The overview lists them with their owners.
+    fn is_folded(&self, topic: &str) -> bool {
+        self.ledger.live().is_some() && self.connectors.is_empty() && self.screen.owner_of(topic).is_some()
     }
 
     fn add_focus(&mut self, application: &'a LiveApplication<'a>) {
@@ -179,10 +188,22 @@ impl<'a> Capture<'a> {
         let screen = self.screen;
         let existing = streams.filter(|stream| screen.topic(&stream.topic).is_some());
         let written = existing.map(|stream| (&stream.topic, stream.counts.sent));
-        let real_client = self.ledger.live().and_then(|live| live.client(client));
-        let seen = real_client.iter().flat_map(|client| &client.producing.topics);
-        let seen = seen.filter_map(|(topic, records)| Some((&screen.topic(topic)?.name, *records as i64)));
+        let pool = screen.producers.iter().find(|it| *it.name == *client).and_then(|it| it.live.as_ref());
+        let is_meant = |name: &Rc<str>| **name == *client || pool.is_some_and(|card| card.pool.contains(name));
+        let real_clients = self.ledger.live().into_iter().flat_map(|live| live.clients());
+        let mut seen: BTreeMap<&Rc<str>, i64> = BTreeMap::new();
+        for (topic, records) in real_clients.filter(|it| is_meant(&it.name)).flat_map(|it| &it.producing.topics) {
+            if let Some(topic) = screen.topic(topic) {
+                *seen.entry(&topic.name).or_default() += *records as i64;
+            }
+        }
         for (topic, count) in written.chain(seen).chain(configured.map(|topic| (topic, 0))) {
+            self.add_output(node, topic, count);
+        }
+    }
+
+    fn add_output(&mut self, node: &Rc<str>, topic: &str, count: i64) {
+        if !self.is_folded(topic) {
             let topic = self.add_topic(topic);
             self.graph.connect(node, &topic, count);
         }
@@ -214,7 +235,11 @@ impl<'a> Capture<'a> {
             inputs.extend(member.assignment.iter().map(|assigned| (assigned.topic.clone(), 0)));
             inputs.extend(member.processing.iter().map(|processing| (processing.from.clone(), 0)));
             self.add_outputs(&id, member.name(), member.processing.as_ref().map(|processing| &processing.to));
+            for topic in member.output_topics.iter().filter(|_| member.live.is_some()) {
+                self.add_output(&id, topic, 0);
+            }
         }
+        inputs.retain(|(topic, _)| !self.is_folded(topic));
         for (topic, position) in inputs {
             let topic = self.add_topic(&topic);
             self.graph.connect(&topic, &id, position);

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_base::{Collect, Duration, Instant, SmallSort};
-use shore_ledger::live::{self, LiveLedger, Software, WINDOW, is_recent};
+use shore_ledger::live::{self, LiveLedger, Software, WINDOW, is_recent, is_same_host};
 use shore_ledger::{Counts, Ledger, RATE_WINDOW};
 use shore_sim::NO_GROUP;
 
@@ -12,6 +12,7 @@ use crate::message::{
     AssignedPartition, ClientAccess, Group, GroupLag, GroupType, LagOrigin, LiveClient, LiveGroup, Member, Producer,
     Screen, Silence,
 };
+use crate::names::{pool_prefix, streams_instance};
 use crate::text;
 
 /// A card stays this long after the last connection of its client has closed.
@@ -25,18 +26,23 @@ type Facts = Vec<(Rc<str>, Rc<str>)>;
 
 /// Replaces the producers, and completes the groups and their members.
 pub fn add_to_screen(screen: &mut Screen, ledger: &Ledger, live: &LiveLedger, now: Instant) {
-    let producers = with_cards(live, now, |client| client.producing.acks.is_some());
-    screen.producers = producers.into_iter().map(|client| Rc::new(producer(client, now))).collect();
     for group in screen.groups.iter_mut().map(Rc::make_mut) {
         complete_group(group, ledger, live, now);
     }
+    // The card of a Kafka Streams instance in its group stands for all its clients.
+    let members = screen.groups.iter().flat_map(|group| &group.members).filter_map(|member| member.live.as_ref());
+    let instances: Vec<String> = members.filter_map(|it| Some(streams_instance(&it.id)?.to_owned())).collect();
+    let has_own_card =
+        |client: &live::LiveClient| streams_instance(&client.id).is_none_or(|it| !instances.iter().any(|id| id == it));
+    let producers = with_cards(live, now, |client| client.producing.acks.is_some() && has_own_card(client));
+    screen.producers = pools(producers).iter().map(|pool| Rc::new(pool_card(pool, now))).collect();
     let is_member = |client: &live::LiveClient| {
         let mut members = screen.groups.iter().flat_map(|group| &group.members);
         members.any(|member| member.live.as_ref().map(|it| &it.id).or(member.actor.as_ref()) == Some(&client.id))
     };
     let reads_alone = |client: &live::LiveClient| {
         let was_member = client.groups.iter().any(|id| live.group(id).is_some_and(|it| !it.rebalances.is_empty()));
-        !client.readings.is_empty() && !is_member(client) && !was_member
+        !client.readings.is_empty() && !is_member(client) && !was_member && has_own_card(client)
     };
     let readers = with_cards(live, now, reads_alone);
     if !readers.is_empty() {
@@ -61,6 +67,65 @@ fn with_cards(
     clients.extend(closed);
     clients.small_sort_by(|one, other| one.name.cmp(&other.name));
     clients
+}
+
+/// Puts the producers together that one Java program seems to have numbered.
+fn pools(producers: Vec<&live::LiveClient>) -> Vec<Vec<&live::LiveClient>> {
+    let mut pools: Vec<Vec<&live::LiveClient>> = Vec::new();
+    for client in producers {
+        let prefix = shared_prefix(client);
+        let is_sibling = |other: &live::LiveClient| {
+            let has_same_origin = other.principal == client.principal && is_same_host(&other.host, &client.host);
+            prefix.is_some() && shared_prefix(other) == prefix && has_same_origin
+        };
+        match pools.iter_mut().find(|pool| is_sibling(pool[0])) {
+            Some(pool) => pool.push(client),
+            None => pools.push(vec![client]),
+        }
+    }
+    pools
+}
+
+fn shared_prefix(client: &live::LiveClient) -> Option<&str> {
+    let is_java = client.software.name() == Some("apache-kafka-java");
+    streams_instance(&client.id).or_else(|| pool_prefix(&client.id)).filter(|_| is_java)
+}
+
+fn pool_card(pool: &[&live::LiveClient], now: Instant) -> Producer {
+    let [first, others @ ..] = pool else { return Producer::default() };
+    let Some(prefix) = shared_prefix(first).filter(|_| !others.is_empty()) else { return producer(first, now) };
+    let mut sum = live::LiveClient::clone(first);
+    for other in others {
+        sum.absorb(other);
+    }
+    // What follows the id tells the name from that of the same id on another host.
+    sum.name = format!("{prefix}*{}", first.name.strip_prefix(&*first.id).unwrap_or_default()).into();
+    sum.id = prefix.into();
+    let mut card = producer(&sum, now);
+    if let Some(live) = card.live.as_mut().map(Rc::make_mut) {
+        let each = |text: fn(&live::LiveClient) -> &'static str| {
+            pool.iter().map(|client| text(client)).collect_set().into_iter().collect::<Vec<_>>().join(", ")
+        };
+        let acks = each(|client| acks_text(client.producing.acks.unwrap_or_default()));
+        let idempotence = each(|client| match client.producing.producer_id {
+            Some(_) if client.producing.is_transactional => "On with transactions",
+            Some(_) => "On",
+            None => "Off",
+        });
+        let compression = each(|client| client.producing.codec.map_or("not reported", |codec| codec.name()));
+        for (label, value) in
+            facts([("acks", acks.clone()), ("Idempotence", idempotence), ("Compression", compression)])
+        {
+            if let Some(row) = live.behaviour.iter_mut().find(|row| row.0 == label) {
+                row.1 = value;
+            }
+        }
+        live.pool = pool.iter().map(|client| shown(&client.name)).collect();
+        live.identity[0] = ("Client ids".into(), live.pool.join(", ").into());
+        live.figures.push(("Pool".into(), text::count(pool.len(), "producer").into()));
+        card.acks = Some(acks.into());
+    }
+    card
 }
 
 fn producer(client: &live::LiveClient, now: Instant) -> Producer {
@@ -92,9 +157,9 @@ fn producer(client: &live::LiveClient, now: Instant) -> Producer {
         ("Idempotence", idempotence),
         ("Compression", producing.codec.map_or("not reported", |codec| codec.name()).to_owned()),
         ("Average batch", batch.clone()),
-        ("Rate", format!("{}, {bytes_per_second}/s", rate_text(rate))),
+        ("Rate", format!("{}, {bytes_per_second}/s", text::records_per_second(rate))),
     ]);
-    let figures = facts([("Rate", rate_text(rate)), ("Batch", batch)]);
+    let figures = facts([("Rate", text::records_per_second(rate)), ("Batch", batch)]);
     Producer {
         name: shown(&client.name),
         topic: busiest.map_or("", |(topic, _)| topic).into(),
@@ -125,8 +190,11 @@ pub(super) fn counts(client: &live::LiveClient, records: i64) -> Counts {
 fn complete_group(group: &mut Group, ledger: &Ledger, live: &LiveLedger, now: Instant) {
     let seen = live.group(&group.id);
     let summary = seen.map(|seen| groups::summary(seen, now)).unwrap_or_default();
-    let lag = add_lags(group, ledger);
-    group.live = Some(Rc::new(LiveGroup { lag, ..summary }));
+    let topic_lags = add_lags(group, ledger);
+    let origin = if group.committed.is_empty() { LagOrigin::LogStart } else { LagOrigin::CommittedOffset };
+    let records = topic_lags.iter().map(|(_, lag)| *lag).reduce(i64::saturating_add);
+    let lag = records.map(|records| GroupLag { records, origin });
+    group.live = Some(Rc::new(LiveGroup { lag, topic_lags, ..summary }));
     for member in group.members.iter_mut().map(Rc::make_mut).filter(|member| member.actor.is_none()) {
         let session = seen.and_then(|seen| seen.members.get(&*member.member_id));
         let by_id = || live.clients().rfind(|client| client.id == member.client_id);
@@ -142,14 +210,19 @@ fn complete_group(group: &mut Group, ledger: &Ledger, live: &LiveLedger, now: In
         for (label, timeout) in timeouts.into_iter().flatten() {
             details.behaviour.extend(timeout.map(|it| (label.into(), text::time_span(it.as_millis() as i64).into())));
         }
+        if let Some(instance) = streams_instance(&client.id) {
+            let siblings = live.clients().filter(|other| streams_instance(&other.id) == Some(instance));
+            let topics = siblings.flat_map(|other| other.producing.topics.keys()).collect_set();
+            member.output_topics = topics.into_iter().map(|topic| (**topic).into()).collect();
+        }
         member.client_id = shown(&client.name);
         member.access = access(client);
         member.live = Some(Rc::new(details));
     }
 }
 
-/// A broker knows only the committed offsets, so all lags count from those. Returns the lag of the whole group.
-fn add_lags(group: &mut Group, ledger: &Ledger) -> Option<GroupLag> {
+/// A broker knows only the committed offsets, so all lags count from those. Returns the lag in each topic.
+fn add_lags(group: &mut Group, ledger: &Ledger) -> Vec<(Rc<str>, i64)> {
     let id = group.id.clone();
     for committed in &mut group.committed {
         committed.lag = ledger.group_lag(&id, (&committed.topic, committed.partition), committed.offset);
@@ -164,10 +237,11 @@ fn add_lags(group: &mut Group, ledger: &Ledger) -> Option<GroupLag> {
         assigned.position = committed(&assigned.topic, assigned.partition);
         assigned.lag = lag(&assigned.topic, assigned.partition);
     }
-    let topics = group.topics();
-    let lags = topics.iter().flat_map(|topic| ledger.partitions_of(topic).filter_map(|index| lag(topic, index)));
-    let origin = if offsets.is_empty() { LagOrigin::LogStart } else { LagOrigin::CommittedOffset };
-    Some(GroupLag { records: lags.reduce(i64::saturating_add)?, origin })
+    let topic_lag = |topic: Rc<str>| {
+        let sum = ledger.partitions_of(&topic).filter_map(|index| lag(&topic, index)).reduce(i64::saturating_add)?;
+        Some((topic, sum))
+    };
+    group.topics().into_iter().filter_map(topic_lag).collect()
 }
 
 /// A consumer that assigns its partitions itself.
@@ -203,7 +277,7 @@ fn consumer_details(client: &live::LiveClient, member: &Member, has_one_group: b
     };
     let readings = client.readings.iter().filter(|((topic, partition), _)| is_assigned(topic, *partition));
     let rate = match has_one_group {
-        true => rate_text(readings.map(|(_, reading)| reading.rate(client, now)).sum()),
+        true => text::records_per_second(readings.map(|(_, reading)| reading.rate(client, now)).sum()),
         false => "unknown: several groups use this client id".to_owned(),
     };
     let isolation = match (client.readings.is_empty(), client.is_read_committed) {
@@ -259,13 +333,6 @@ pub(super) fn acks_text(acks: i16) -> &'static str {
         0 => "0",
         1 => "1",
         _ => "all",
-    }
-}
-
-fn rate_text(rate: f64) -> String {
-    match rate {
-        0.05..9.95 => format!("{} records/s", text::rate((rate * 10.0).round() as u32 * 100)),
-        _ => format!("{} records/s", text::format_number(rate.round() as i64)),
     }
 }
 

@@ -19,8 +19,7 @@ pub fn summary(group: &live::LiveGroup, now: Instant) -> LiveGroup {
     LiveGroup {
         stable_seconds: group.stable_since().map(|since| now.since(since).as_secs()),
         rebalances: group.rebalances.iter().rev().map(row).collect(),
-        lag: None,
-        findings: 0,
+        ..LiveGroup::default()
     }
 }
 

@@ -14,7 +14,7 @@ pub use self::source::RecoveredLogs;
 use self::source::Source;
 use super::Nodes;
 use crate::message::{
-    BatchState, Content, Direction, Record, RecordFilter, RecordPage, RecordPart, RecordQuery, SeekTarget,
+    BatchState, Content, Direction, Offsets, Record, RecordFilter, RecordPage, RecordPart, RecordQuery, SeekTarget,
 };
 use crate::text::count;
 
@@ -22,6 +22,8 @@ use crate::text::count;
 const MAX_PREVIEW_BYTES: usize = 300;
 /// The page shows this much of an opened record.
 const MAX_DETAIL_BYTES: usize = 200_000;
+/// As a limit of bytes, it also lifts that of headers.
+const WHOLE: usize = usize::MAX;
 /// A small compressed batch can have millions of headers.
 const MAX_HEADERS: usize = 100;
 /// Batches that decompress to more bytes are not shown.
@@ -34,6 +36,27 @@ const PAGE_BYTES: i64 = 4 << 20;
 
 /// The next records of a topic. `None` if there is no such partition.
 pub fn read(query: &RecordQuery, world: &World, nodes: &Nodes, recovered: &mut RecoveredLogs) -> Option<RecordPage> {
+    let page = read_topic(query, world, nodes, recovered, MAX_PREVIEW_BYTES)?;
+    Some(decode_page(page, &query.topic, nodes))
+}
+
+/// Like [`read`], with all bytes and all headers.
+pub fn read_whole(
+    query: &RecordQuery,
+    world: &World,
+    nodes: &Nodes,
+    recovered: &mut RecoveredLogs,
+) -> Option<RecordPage> {
+    read_topic(query, world, nodes, recovered, WHOLE)
+}
+
+fn read_topic(
+    query: &RecordQuery,
+    world: &World,
+    nodes: &Nodes,
+    recovered: &mut RecoveredLogs,
+    max_content_bytes: usize,
+) -> Option<RecordPage> {
     let topic = nodes.metadata()?.topics.iter().find(|topic| *topic.name == *query.topic)?;
     let selected = topic.partitions.iter().filter(|view| query.partition.is_none_or(|index| index == view.partition));
     let mut sources = Vec::new();
@@ -47,7 +70,7 @@ pub fn read(query: &RecordQuery, world: &World, nodes: &Nodes, recovered: &mut R
     if sources.is_empty() && offline.is_empty() {
         return None;
     }
-    let mut page = decode_page(read_page(query, sources), &topic.name, nodes);
+    let mut page = read_page(query, sources, max_content_bytes);
     if !offline.is_empty() {
         page.error = Some(format!("No broker has the log of partition {}", offline.join(", ")).into());
     }
@@ -64,7 +87,7 @@ pub(super) fn read_with_uncommitted(
     let topic = nodes.metadata()?.topics.iter().find(|topic| *topic.name == *query.topic)?;
     let partition = topic.partitions.iter().find(|view| Some(view.partition) == query.partition)?;
     let source = Source::find(world, nodes, recovered, topic, partition)?.with_uncommitted();
-    Some(decode_page(read_page(query, vec![source]), &topic.name, nodes))
+    Some(decode_page(read_page(query, vec![source], MAX_PREVIEW_BYTES), &topic.name, nodes))
 }
 
 /// A single record, with up to `MAX_DETAIL_BYTES` of each part. `None` if the log has no readable record at `offset`.
@@ -99,7 +122,7 @@ pub(super) fn read_first_partition(topic: &str, from: i64, world: &World, nodes:
     let topic = nodes.metadata()?.topics.iter().find(|view| &*view.name == topic)?;
     let source = Source::find(world, nodes, &mut RecoveredLogs::default(), topic, topic.partitions.first()?)?;
     let position = from.max(source.start);
-    let mut cursor = Cursor { position, source, buffer: VecDeque::new(), span: 1, max_content_bytes: usize::MAX };
+    let mut cursor = Cursor { position, source, buffer: VecDeque::new(), span: 1, max_content_bytes: WHOLE };
     while !cursor.is_done(Direction::Newer) {
         cursor.read_newer(&RecordFilter::default(), usize::MAX).ok()?;
     }
@@ -117,7 +140,7 @@ fn decode_page(mut page: RecordPage, topic: &str, nodes: &Nodes) -> RecordPage {
     page
 }
 
-fn read_page(query: &RecordQuery, mut sources: Vec<Source>) -> RecordPage {
+fn read_page(query: &RecordQuery, mut sources: Vec<Source>, max_content_bytes: usize) -> RecordPage {
     let mut page = RecordPage {
         starts: sources.iter().map(|source| (source.partition, source.start)).collect_map(),
         ends: sources.iter().map(|source| (source.partition, source.end)).collect_map(),
@@ -135,11 +158,11 @@ fn read_page(query: &RecordQuery, mut sources: Vec<Source>) -> RecordPage {
             source,
             buffer: VecDeque::new(),
             span,
-            max_content_bytes: MAX_PREVIEW_BYTES,
+            max_content_bytes,
         }
     });
     let mut cursors: Vec<_> = cursors.collect();
-    let begin = cursors.iter().map(|cursor| (cursor.source.partition, cursor.position)).collect_map();
+    let begin: Offsets = cursors.iter().map(|cursor| (cursor.source.partition, cursor.position)).collect_map();
     let mut budget = PAGE_BYTES + 2 * READ_BYTES as i64 * cursors.len() as i64;
     let is_newer = query.direction == Direction::Newer;
     let mut records = VecDeque::new();
@@ -147,7 +170,9 @@ fn read_page(query: &RecordQuery, mut sources: Vec<Source>) -> RecordPage {
         // The merge needs the next record of every partition before it can pick one.
         for cursor in &mut cursors {
             while cursor.buffer.is_empty() && !cursor.is_done(query.direction) {
-                if budget <= 0 {
+                // Large batches can use up the budget before each partition has had its first read.
+                let has_advanced = !records.is_empty() || begin.get(&cursor.source.partition) != Some(&cursor.position);
+                if budget <= 0 && has_advanced {
                     break 'page;
                 }
                 let remaining = query.limit - records.len();
@@ -343,8 +368,9 @@ impl Cursor<'_> {
                     Some(_) if bytes.len() <= MAX_DETAIL_BYTES => Content::new(bytes, bytes.len()),
                     _ => content(bytes),
                 };
-                let hidden_headers = record.headers.len().saturating_sub(MAX_HEADERS);
-                let headers = record.headers.take(MAX_HEADERS);
+                let max_headers = if self.max_content_bytes == WHOLE { usize::MAX } else { MAX_HEADERS };
+                let hidden_headers = record.headers.len().saturating_sub(max_headers);
+                let headers = record.headers.take(max_headers);
                 let headers = headers.map(|header| (content(header.key), header.value.map(content)));
                 let rest = (hidden_headers > 0).then(|| {
                     let note = format!("{} not shown", count(hidden_headers, "header"));
@@ -426,7 +452,21 @@ mod tests {
     }
 
     fn run_query(logs: &[&Log], query: &RecordQuery) -> RecordPage {
-        read_page(query, logs.iter().zip(0..).map(|(log, index)| Source::of(index, log, None)).collect())
+        read_page(
+            query,
+            logs.iter().zip(0..).map(|(log, index)| Source::of(index, log, None)).collect(),
+            MAX_PREVIEW_BYTES,
+        )
+    }
+
+    #[test]
+    fn a_page_has_records_even_if_the_first_batches_exceed_its_budget() {
+        let mut large = log(&[]);
+        let mut batch = BatchBuilder::new(BatchOptions::default());
+        batch.append(1, None, Some(&vec![0; 1_000_000]), None);
+        append(&mut large, &batch.finish());
+        let page = run_query(&[&large; 8], &query(SeekTarget::Start, Direction::Newer, 3));
+        assert_eq!(offsets(&page), [(0, 0), (1, 0), (2, 0)]);
     }
 
     #[test]
@@ -515,7 +555,7 @@ mod tests {
         log.mark_stored(log.end_offset());
         log.evict(0);
         let sources = vec![Source::of(0, &log, Some(&disk))];
-        let page = read_page(&query(SeekTarget::Start, Direction::Newer, 9), sources);
+        let page = read_page(&query(SeekTarget::Start, Direction::Newer, 9), sources, MAX_PREVIEW_BYTES);
         assert_eq!((offsets(&page).len(), page.error), (6, None));
         let page = run_query(&[&log], &query(SeekTarget::Start, Direction::Newer, 9));
         assert!(page.error.is_some_and(|error| error.contains("Partition 0 cannot be read at offset 0")));

@@ -3,6 +3,7 @@
 
 mod diff;
 pub mod page;
+mod values;
 
 use std::collections::BTreeSet;
 use std::fmt;

@@ -11,6 +11,7 @@ import java.util.stream.Stream;
  * @param client null if the finding is not about one client
  * @param group null if the finding is not about a group
  * @param setting the code to use, in the spelling of the client's library; empty if no setting helps
+ * @param spring the same in the properties of Spring Boot; empty for other libraries than the Java client
  * @param resolved whether the mistake has stopped
  */
 public record Finding(
@@ -22,6 +23,7 @@ public record Finding(
         String explanation,
         String evidence,
         String setting,
+        String spring,
         String note,
         String lesson,
         boolean resolved) {
@@ -37,6 +39,7 @@ public record Finding(
                 fields.get("explanation").text(),
                 fields.get("evidence").text(),
                 fields.get("setting").text(),
+                fields.get("spring").text(),
                 fields.get("note").text(),
                 fields.get("lesson").text(),
                 fields.get("resolved").isTrue());
@@ -44,7 +47,7 @@ public record Finding(
 
     @Override
     public String toString() {
-        var parts = Stream.of(check + ": " + title, explanation, evidence, setting, note);
+        var parts = Stream.of(check + ": " + title, explanation, evidence, setting, spring, note);
         return parts.filter(part -> part != null && !part.isEmpty()).collect(Collectors.joining("\n"));
     }
 }

@@ -1,0 +1,125 @@
+//! Encodes the JSON that `decode` returns, and makes a sample of it.
+
+use base64::prelude::{BASE64_STANDARD, Engine};
+use protox::prost::Message;
+use protox::prost::encoding::{WireType, encode_key, encode_varint};
+use protox::prost_reflect::{DynamicMessage, FieldDescriptor, Kind, MessageDescriptor, Value};
+use serde_json::{Value as Json, json};
+
+use super::Protobuf;
+use super::fields::convert_scalar;
+use crate::Data;
+use crate::sample::SampleBudget;
+
+impl Protobuf {
+    pub(crate) fn encode(&self, value: &Json, original: Option<&[u8]>) -> Result<Vec<u8>, String> {
+        let (descriptor, indexes) = match original {
+            Some(payload) => {
+                let (descriptor, message) = self.split_indexes(payload)?;
+                (descriptor, &payload[..payload.len() - message.len()])
+            }
+            None => (self.file.messages().next().ok_or("the schema has no message")?, &[0][..]),
+        };
+        Ok([indexes, &encode_message(&descriptor, value, descriptor.name())?].concat())
+    }
+
+    pub(crate) fn sample(&self) -> Data {
+        let first = self.file.messages().next();
+        first.map_or(Data::Fields(Vec::new()), |message| sample_message(&message, SampleBudget::FULL))
+    }
+}
+
+/// Encodes the fields one by one, because the library would write a map in the order of a hash map.
+fn encode_message(descriptor: &MessageDescriptor, value: &Json, path: &str) -> Result<Vec<u8>, String> {
+    let members = value.as_object().ok_or_else(|| format!("{path} must be an object"))?;
+    if let Some(name) = members.keys().find(|name| descriptor.get_field_by_name(name).is_none()) {
+        return Err(format!("{path}.{name:.60} is not in the schema; remove it, or add it to the schema"));
+    }
+    let is_set = |field: &FieldDescriptor| !value[field.name()].is_null();
+    if let Some(oneof) = descriptor.oneofs().find(|oneof| oneof.fields().filter(is_set).count() > 1) {
+        return Err(format!("{path} may have only one field of {}", oneof.name()));
+    }
+    if let Some(missing) = descriptor.fields().find(|field| field.is_required() && !is_set(field)) {
+        return Err(format!("{path}.{} is missing", missing.name()));
+    }
+    let mut bytes = Vec::new();
+    for field in descriptor.fields().filter(is_set) {
+        encode_field(&field, &value[field.name()], &format!("{path}.{}", field.name()), &mut bytes)?;
+    }
+    Ok(bytes)
+}
+
+fn encode_field(field: &FieldDescriptor, value: &Json, path: &str, bytes: &mut Vec<u8>) -> Result<(), String> {
+    let items = match value {
+        Json::Object(entries) if field.is_map() => {
+            entries.iter().map(|(key, value)| json!({ "key": key, "value": value })).collect()
+        }
+        Json::Array(items) if field.is_list() => items.clone(),
+        _ if field.is_map() => return Err(format!("{path} must be an object")),
+        _ if field.is_list() => return Err(format!("{path} must be an array")),
+        _ => vec![value.clone()],
+    };
+    if let Kind::Message(inner) = field.kind() {
+        if field.is_group() {
+            return Err(format!("{path} is a group, which cannot be encoded here; use a producer"));
+        }
+        for item in &items {
+            let encoded = encode_message(&inner, item, path)?;
+            encode_key(field.number(), WireType::LengthDelimited, bytes);
+            encode_varint(encoded.len() as u64, bytes);
+            bytes.extend(encoded);
+        }
+        return Ok(());
+    }
+    let mismatch = |item: &Json| format!("{path} must be {}, but is {:.60}", describe(&field.kind()), item.to_string());
+    let values: Result<Vec<_>, _> =
+        items.iter().map(|it| scalar(&field.kind(), it).ok_or_else(|| mismatch(it))).collect();
+    let mut values = values?;
+    let converted = if field.is_list() { Value::List(values) } else { values.remove(0) };
+    let mut message = DynamicMessage::new(field.parent_message().clone());
+    message.try_set_field(field, converted).map_err(|_| mismatch(value))?;
+    bytes.extend(message.encode_to_vec());
+    Ok(())
+}
+
+fn scalar(kind: &Kind, value: &Json) -> Option<Value> {
+    match (kind, value.as_str()) {
+        (Kind::Bytes, text) => Some(Value::Bytes(BASE64_STANDARD.decode(text?).ok()?.into())),
+        (Kind::Enum(known), Some(name)) => Some(Value::EnumNumber(known.get_value_by_name(name)?.number())),
+        (Kind::Enum(_), None) => Some(Value::EnumNumber(value.as_i64()?.try_into().ok()?)),
+        (Kind::String, _) | (_, None) => convert_scalar(kind, value),
+        // Large integers and the keys of maps are strings.
+        (_, Some(text)) => convert_scalar(kind, &serde_json::from_str(text).ok()?),
+    }
+}
+
+fn describe(kind: &Kind) -> String {
+    match kind {
+        Kind::Enum(known) => {
+            let names: Vec<_> = known.values().map(|value| value.name().to_owned()).collect();
+            format!("one of {:.200}", names.join(", "))
+        }
+        Kind::Bytes => "a string in base64".to_owned(),
+        _ => format!("of the type {kind:?}"),
+    }
+}
+
+fn sample_message(message: &MessageDescriptor, budget: SampleBudget) -> Data {
+    let is_first_choice =
+        |field: &FieldDescriptor| field.containing_oneof().is_none_or(|it| it.fields().next().as_ref() == Some(field));
+    let entry = |field: FieldDescriptor| {
+        let budget = budget.share(message.fields().len()).filter(|_| budget.wants_optional() || field.is_required())?;
+        let value = match field.kind() {
+            Kind::Message(_) if field.is_map() => Data::Fields(Vec::new()),
+            Kind::Message(inner) => sample_message(&inner, budget),
+            Kind::Enum(known) => Data::Json(known.default_value().name().into()),
+            Kind::String => Data::Json(field.name().into()),
+            Kind::Bytes => Data::bytes(b"bytes"),
+            Kind::Bool => Data::Json(false.into()),
+            Kind::Float | Kind::Double => Data::Json(1.5.into()),
+            _ => Data::Json(1.into()),
+        };
+        Some((field.name().to_owned(), if field.is_list() { Data::List(vec![value]) } else { value }))
+    };
+    Data::Fields(message.fields().filter(is_first_choice).filter_map(entry).collect())
+}

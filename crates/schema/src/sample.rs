@@ -1,0 +1,64 @@
+//! Values that a person edits: a sample to start from, and the conversion between JSON text and the binary form.
+
+use crate::{Data, DataError, Parsed, Schema, parse_json};
+
+impl Schema {
+    /// A value that fits the schema, as indented JSON. That of a huge or endless schema may need corrections.
+    pub fn sample(&self) -> String {
+        indent(&match &self.parsed {
+            Parsed::Avro(avro) => avro.sample(),
+            Parsed::Json(json) => json.sample(),
+            Parsed::Protobuf(protobuf) => protobuf.sample(),
+        })
+    }
+
+    /// The bytes that follow the schema id, as a text for [`Self::encode_text`].
+    pub fn decode_text(&self, payload: &[u8]) -> Result<String, DataError> {
+        match &self.parsed {
+            Parsed::Avro(_) => self.decode_to_avro_json(payload).map(|data| indent(&data)),
+            Parsed::Json(_) => String::from_utf8(payload.to_vec()).map_err(|error| DataError(error.to_string())),
+            Parsed::Protobuf(_) => self.decode(payload).map(|data| indent(&data)),
+        }
+    }
+
+    /// Converts JSON to the bytes that follow the schema id. Avro needs its own JSON encoding. A Protobuf value has the
+    /// message type of the payload `original`, or else the first one of the file.
+    pub fn encode_text(&self, text: &str, original: Option<&[u8]>) -> Result<Vec<u8>, DataError> {
+        let value = parse_json(text)?;
+        let payload = match &self.parsed {
+            Parsed::Avro(avro) => avro.encode(&value),
+            Parsed::Json(json) => json.check_value(&value).map(|()| text.into()),
+            Parsed::Protobuf(protobuf) => protobuf.encode(&value, original),
+        };
+        payload.map_err(DataError)
+    }
+}
+
+fn indent(data: &Data) -> String {
+    serde_json::to_string_pretty(data).expect("all keys are strings")
+}
+
+/// Limits a sample, because a schema can be recursive, or expand exponentially.
+#[derive(Clone, Copy)]
+pub(crate) struct SampleBudget {
+    depth: u32,
+    values: usize,
+}
+
+impl SampleBudget {
+    pub const FULL: Self = Self { depth: 0, values: 1_000_000 };
+
+    /// The budget for each of so many parts of a value. `None` if it is used up.
+    pub fn share(self, parts: usize) -> Option<Self> {
+        const MAX_DEPTH: u32 = 30;
+        let part = Self { depth: self.depth + 1, values: self.values / parts.max(1) };
+        (part.depth < MAX_DEPTH && part.values > 0).then_some(part)
+    }
+
+    /// Whether optional fields and collections still get a value.
+    pub fn wants_optional(self) -> bool {
+        const MAX_OPTIONAL_DEPTH: u32 = 4;
+        const MIN_VALUES: usize = 1_000;
+        self.depth <= MAX_OPTIONAL_DEPTH && self.values >= MIN_VALUES
+    }
+}

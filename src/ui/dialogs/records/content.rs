@@ -1,0 +1,285 @@
+//! The field for a key or a value, with the choice of its encoding.
+
+use std::cell::Cell;
+use std::rc::Rc;
+
+use shore_page::state::record_tools::Encoding;
+use shore_registry::schema::split_schema_id;
+use shore_view::message::format::Format;
+use shore_view::message::{Conversion, Details, Query, SchemaChoice, SchemaFormat};
+use wasm_bindgen_futures::spawn_local;
+use web_sys::{HtmlInputElement, HtmlSelectElement};
+use yew::prelude::*;
+
+use crate::ui::context::use_ui;
+use crate::ui::worker_link::WorkerLink;
+
+/// What a field starts from.
+#[derive(Clone, PartialEq)]
+pub struct Source {
+    /// `key` or `value`.
+    pub part: &'static str,
+    /// The content of a stored record or of a lesson's preset. The inner `None` is null.
+    pub given: Option<Option<Rc<[u8]>>>,
+    pub format: Format,
+    /// The subject that would belong to this part of the topic's records.
+    pub subject: String,
+    /// `None` until they are known.
+    pub schemas: Option<Rc<[SchemaChoice]>>,
+}
+
+#[derive(Clone, Default, PartialEq)]
+struct Draft {
+    encoding: Encoding,
+    text: Rc<str>,
+    /// The visitor has typed, or has chosen the encoding.
+    is_edited: bool,
+}
+
+type Encoded = Result<Vec<u8>, String>;
+
+pub struct Content {
+    source: Source,
+    draft: UseStateHandle<Draft>,
+    /// `None` while the cluster converts the draft.
+    encoded: Option<Encoded>,
+    link: Rc<WorkerLink>,
+}
+
+#[hook]
+pub fn use_content(source: Source) -> Content {
+    let link = use_ui().link;
+    let original = source.given.clone().flatten();
+    let draft = use_state_eq(|| {
+        let bytes = original.as_deref().unwrap_or_default();
+        let (encoding, text) = Encoding::for_editing(bytes, source.format, source.part == "value");
+        Draft { encoding, text: text.into(), is_edited: false }
+    });
+    // Until the visitor edits, the field follows the schema of the original, or that of the topic.
+    let first = (!draft.is_edited).then(|| first_conversion(&source));
+    let setter = draft.setter();
+    let is_given = source.given.is_some();
+    use_conversion(first.clone().flatten(), move |id, text| {
+        if let Ok(text) = text {
+            setter.set(Draft { is_edited: false, ..schema_draft(id, &text) });
+        }
+    });
+    let setter = draft.setter();
+    use_effect_with(first == Some(None) && !is_given, move |&has_no_schema| {
+        if has_no_schema {
+            setter.set(Draft::default());
+        }
+    });
+
+    let converted = use_state_eq(|| None::<(Draft, Encoded)>);
+    let conversion = match draft.encoding {
+        Encoding::Schema(id) => Some((id, Conversion::Encode { text: draft.text.clone(), original })),
+        _ => None,
+    };
+    let setter = converted.setter();
+    let current = Draft::clone(&draft);
+    use_conversion(conversion, move |_, bytes| setter.set(Some((current, bytes))));
+    let is_current = |other: &Draft| other.encoding == draft.encoding && other.text == draft.text;
+    let of_schema = converted.as_ref().filter(|(other, _)| is_current(other)).map(|(_, bytes)| bytes.clone());
+    let encoded = draft.encoding.encode(&draft.text).or(of_schema);
+    Content { source, draft, encoded, link }
+}
+
+fn first_conversion(source: &Source) -> Option<(i32, Conversion)> {
+    match &source.given {
+        Some(bytes) => Some((split_schema_id(bytes.as_ref()?)?.0, Conversion::Decode(bytes.clone()?))),
+        None => Some((source.latest_schema()?.id, Conversion::Sample)),
+    }
+}
+
+fn schema_draft(id: i32, text: &[u8]) -> Draft {
+    Draft { encoding: Encoding::Schema(id), text: String::from_utf8_lossy(text).into(), is_edited: true }
+}
+
+/// Calls `done` with the result, unless the conversion has changed meanwhile.
+#[hook]
+fn use_conversion(conversion: Option<(i32, Conversion)>, done: impl FnOnce(i32, Encoded) + 'static) {
+    let link = use_ui().link;
+    use_effect_with(conversion, move |conversion| {
+        let is_current = Rc::new(Cell::new(true));
+        if let Some((id, conversion)) = conversion.clone() {
+            let is_current = is_current.clone();
+            spawn_local(async move {
+                let result = convert(&link, id, conversion).await;
+                if is_current.get() {
+                    done(id, result);
+                }
+            });
+        }
+        move || is_current.set(false)
+    });
+}
+
+async fn convert(link: &WorkerLink, id: i32, conversion: Conversion) -> Encoded {
+    match link.ask(Query::Convert { id, conversion }).await? {
+        Details::Converted(result) => result,
+        _ => Err("the cluster has not converted it".to_owned()),
+    }
+}
+
+impl Source {
+    fn latest_schema(&self) -> Option<&SchemaChoice> {
+        self.schemas.as_ref()?.iter().rfind(|schema| schema.subject == self.subject)
+    }
+}
+
+impl Content {
+    pub fn encoding(&self) -> Encoding {
+        self.draft.encoding
+    }
+
+    /// `None` while the content is invalid, or not checked yet. The inner `None` is null, which an empty key is.
+    pub fn bytes(&self) -> Option<Option<Vec<u8>>> {
+        match &self.source.given {
+            Some(Some(bytes)) if !self.draft.is_edited => Some(Some(bytes.to_vec())),
+            _ if self.is_null_key() => Some(None),
+            _ => self.encoded.clone()?.ok().map(Some),
+        }
+    }
+
+    fn is_null_key(&self) -> bool {
+        self.source.part == "key" && self.draft.text.is_empty()
+    }
+
+    /// The subject of the topic, if the content does not use one of its versions.
+    pub fn ignored_subject(&self) -> Option<&str> {
+        let mut own = self.source.schemas.as_ref()?.iter().filter(|schema| schema.subject == self.source.subject);
+        let fits = self.is_null_key() || own.any(|schema| self.draft.encoding == Encoding::Schema(schema.id));
+        self.source.latest_schema().filter(|_| !fits).map(|schema| &*schema.subject)
+    }
+
+    pub fn key_field(&self, has_formats: bool) -> Html {
+        // An input drops line breaks, and JSON does not need them.
+        let text = self.draft.text.replace('\n', " ");
+        html! {
+            <>
+                <div class={classes!(has_formats.then_some("pair"))}>
+                    <label class="field"><span>{ "Key" }</span>
+                        <input type="text" name="key" autocomplete="off" placeholder="none" value={text}
+                            oninput={self.on_input()} />
+                    </label>
+                    if has_formats { { self.choice("Key as") } }
+                </div>
+                { self.error("key") }
+            </>
+        }
+    }
+
+    pub fn value_field(&self, has_formats: bool, disabled: bool) -> Html {
+        let rows = self.draft.text.lines().count().clamp(3, 12).to_string();
+        let schemas = self.source.schemas.iter().flat_map(|schemas| schemas.iter());
+        let schema = schemas.into_iter().find(|schema| self.draft.encoding == Encoding::Schema(schema.id));
+        html! {
+            <>
+                <label class="field"><span>{ "Value" }</span>
+                    <textarea name="value" {rows} {disabled} spellcheck="false" value={self.draft.text.to_string()}
+                        oninput={self.on_input()} />
+                </label>
+                if !disabled { { self.error("value") } }
+                if has_formats && !disabled {
+                    <div class="value-encoding">
+                        { self.choice("Value as") }
+                        if let Some(schema) = schema {
+                            <button type="button" class="button" onclick={self.on_sample(schema.id).reform(drop)}>
+                                { "Generate a sample" }
+                            </button>
+                            <p class="small muted">{ hint(schema.format) }</p>
+                        }
+                    </div>
+                }
+            </>
+        }
+    }
+
+    fn error(&self, part: &str) -> Html {
+        let is_shown = self.draft.is_edited || self.source.given.is_none();
+        let error = self.encoded.as_ref().and_then(|encoded| encoded.as_ref().err());
+        html! {
+            if let Some(error) = error.filter(|_| is_shown && !self.is_null_key()) {
+                <p class="form-error" role="alert">{ format!("The {part} is invalid: {error}") }</p>
+            }
+        }
+    }
+
+    /// Lists all versions of the topic's subject, and the latest of each other one.
+    fn choice(&self, label: &'static str) -> Html {
+        let all = self.source.schemas.as_deref().unwrap_or_default();
+        let is_listed = |schema: &&SchemaChoice| {
+            let is_latest = all.iter().all(|it| it.subject != schema.subject || it.version <= schema.version);
+            is_latest || schema.subject == self.source.subject || self.draft.encoding == Encoding::Schema(schema.id)
+        };
+        let (own, others): (Vec<_>, Vec<_>) =
+            all.iter().filter(is_listed).partition(|it| it.subject == self.source.subject);
+        let of_schema = |it: &SchemaChoice| {
+            (Encoding::Schema(it.id), format!("{}, version {} ({})", it.subject, it.version, it.format.label()))
+        };
+        let plain = Encoding::PLAIN.map(|(encoding, label)| (encoding, label.to_owned()));
+        let choices: Vec<_> = plain.into_iter().chain(own.into_iter().rev().chain(others).map(of_schema)).collect();
+        // Several subjects can have the same schema.
+        let selected = choices.iter().position(|(encoding, _)| *encoding == self.draft.encoding);
+        let option = |(index, (_, label)): (usize, &(Encoding, String))| {
+            html! { <option key={label.clone()} selected={selected == Some(index)}>{ label }</option> }
+        };
+        let options: Html = choices.iter().enumerate().map(option).collect();
+        let draft = self.draft.clone();
+        let samples: Vec<_> = choices.iter().map(|(encoding, _)| (*encoding, self.sample_for(*encoding))).collect();
+        let onchange = move |event: Event| {
+            let index = event.target_unchecked_into::<HtmlSelectElement>().selected_index();
+            let Some((encoding, sample)) = samples.get(index as usize) else { return };
+            // Stored bytes and hex are converted. A typed `258` stays, and becomes an integer.
+            let shows_bytes = !draft.is_edited || [*encoding, draft.encoding].contains(&Encoding::Hex);
+            let bytes = draft.encoding.encode(&draft.text).and_then(Result::ok).filter(|_| shows_bytes);
+            let text = bytes.and_then(|bytes| encoding.decode(&bytes)).map_or(draft.text.clone(), Into::into);
+            draft.set(Draft { encoding: *encoding, text, is_edited: true });
+            // What the visitor has typed stays.
+            if let Some(sample) = sample.as_ref().filter(|_| draft.text.is_empty()) {
+                sample.emit(());
+            }
+        };
+        html! {
+            <div class="field"><span>{ label }</span><select aria-label={label} {onchange}>{ options }</select></div>
+        }
+    }
+
+    fn sample_for(&self, encoding: Encoding) -> Option<Callback<()>> {
+        if let Encoding::Schema(id) = encoding { Some(self.on_sample(id)) } else { None }
+    }
+
+    fn on_sample(&self, id: i32) -> Callback<()> {
+        let link = self.link.clone();
+        let draft = self.draft.setter();
+        Callback::from(move |()| {
+            let link = link.clone();
+            let draft = draft.clone();
+            spawn_local(async move {
+                if let Ok(text) = convert(&link, id, Conversion::Sample).await {
+                    draft.set(schema_draft(id, &text));
+                }
+            });
+        })
+    }
+
+    fn on_input(&self) -> Callback<InputEvent> {
+        let draft = self.draft.clone();
+        Callback::from(move |event: InputEvent| {
+            // A text area has the same property.
+            let text = event.target_unchecked_into::<HtmlInputElement>().value().into();
+            draft.set(Draft { encoding: draft.encoding, text, is_edited: true });
+        })
+    }
+}
+
+fn hint(format: SchemaFormat) -> &'static str {
+    match format {
+        SchemaFormat::Avro => r#"Sent in Avro's binary form. A union names its type, as in {"string": "a"}."#,
+        SchemaFormat::Protobuf => {
+            "Sent in Protobuf's binary form. A new value has the first message type of the schema."
+        }
+        SchemaFormat::Json => "Sent as JSON after the schema id. Only types, enums and required fields are checked.",
+    }
+}
