@@ -267,5 +267,13 @@ for (const { name, topic = 'orders', backlog = 0, millis = 0, handle, run, alsoT
       findings.map(({ title }) => title),
       expected,
     );
+    const stuck = findings.find(({ record }) => record);
+    if (!stuck) return;
+    await consumer.disconnect();
+    const isResolved = async () => (await shore.advice()).find(({ record }) => record).resolved;
+    await shore.sleep(10 * MINUTES);
+    assert.equal(await isResolved(), false);
+    await shore.actions.setOffsets({ group: 'billing', topic, offset: { 0: stuck.record.offset + 1 } });
+    assert.equal(await isResolved(), true);
   });
 }

@@ -87,6 +87,12 @@ test('dead letters are imported, sent again, repaired and exported without a cha
   await button(dialog(page), 'Send').click();
   await untilEqual(() => page.getByText('sent again', { exact: true }).count(), 3);
 
+  await page.getByLabel('Select all').check();
+  await button(page, 'Send again to orders').click();
+  await dialog(page).getByText('Include 3 records that you have already sent again').waitFor();
+  assert.ok(await button(dialog(page), 'Send again').isDisabled());
+  await button(dialog(page), 'Cancel').click();
+
   await openTopic(page, 'orders');
   assert.deepEqual(await exportLines(page), [
     { partition: 2, key: 'a', value: bytes(255, 0), headers: OWN_HEADERS },
@@ -177,7 +183,7 @@ test('offsets are reset to a time, or past one record, as the preview says', LON
 
   await button(panel(page), 'Reset offsets').click();
   await dialog(page).getByLabel('Partition').selectOption('1');
-  await dialog(page).getByLabel('Continue with').selectOption('the record after the next one');
+  await dialog(page).getByLabel('Continue with').selectOption('the second record (skip one)');
   await untilEqual(() => column(dialog(page), 3), ['2']);
   await button(dialog(page), 'Reset').click();
   await untilEqual(committed, ['1', '2', '0']);

@@ -56,6 +56,16 @@ impl Data {
         Self::Fields(entries)
     }
 
+    pub(crate) fn from_value(value: Value) -> Self {
+        match value {
+            Value::Array(items) => Self::List(items.into_iter().map(Self::from_value).collect()),
+            Value::Object(members) => {
+                Self::Fields(members.into_iter().map(|(name, value)| (name, Self::from_value(value))).collect())
+            }
+            scalar => Self::Json(scalar),
+        }
+    }
+
     /// Loses the order of the fields.
     pub fn to_value(&self) -> Value {
         serde_json::to_value(self).expect("all keys are strings")

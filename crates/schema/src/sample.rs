@@ -15,7 +15,11 @@ impl Schema {
     /// The bytes that follow the schema id, as a text for [`Self::encode_text`].
     pub fn decode_text(&self, payload: &[u8]) -> Result<String, DataError> {
         match &self.parsed {
-            Parsed::Avro(_) => self.decode_to_avro_json(payload).map(|data| indent(&data)),
+            Parsed::Avro(avro) => {
+                let mut data = self.decode_to_avro_json(payload)?;
+                avro.logical_types().decode_decimals(&mut data)?;
+                Ok(indent(&data))
+            }
             Parsed::Json(_) => String::from_utf8(payload.to_vec()).map_err(|error| DataError(error.to_string())),
             Parsed::Protobuf(_) => self.decode(payload).map(|data| indent(&data)),
         }
@@ -26,7 +30,11 @@ impl Schema {
     pub fn encode_text(&self, text: &str, original: Option<&[u8]>) -> Result<Vec<u8>, DataError> {
         let value = parse_json(text)?;
         let payload = match &self.parsed {
-            Parsed::Avro(avro) => avro.encode(&value),
+            Parsed::Avro(avro) => {
+                let mut data = Data::from_value(value);
+                avro.logical_types().encode_decimals(&mut data)?;
+                avro.encode(&data.to_value())
+            }
             Parsed::Json(json) => json.check_value(&value).map(|()| text.into()),
             Parsed::Protobuf(protobuf) => protobuf.encode(&value, original),
         };

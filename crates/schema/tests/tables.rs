@@ -404,3 +404,21 @@ fn a_sample_fits_its_schema_and_an_edited_value_is_checked() {
         }
     }
 }
+
+#[test]
+fn a_decimal_is_edited_as_a_number() {
+    let text = r#"{"type":"record","name":"Payment","namespace":"shop","fields":[
+        {"name":"amount","type":["null",{"type":"bytes","logicalType":"decimal","precision":5,"scale":2}]},
+        {"name":"fee","type":{"type":"fixed","name":"Fee","size":2,"logicalType":"decimal","precision":4}},
+        {"name":"refunds","type":{"type":"array","items":["null","Fee"]}}]}"#;
+    let schema = Schema::parse(Format::Avro, text, &[]).unwrap();
+    assert!(schema.encode_text(&schema.sample(), None).is_ok());
+    let value = |amount| format!(r#"{{"amount":{{"bytes":{amount}}},"fee":"-1","refunds":[{{"shop.Fee":"128"}}]}}"#);
+    let payload = schema.encode_text(&value(r#""12.5""#), None).unwrap();
+    assert_eq!(payload, [2, 4, 0x04, 0xe2, 0xff, 0xff, 2, 2, 0x00, 0x80, 0]);
+    assert_eq!(schema.decode_text(&payload).unwrap().replace([' ', '\n'], ""), value(r#""12.50""#));
+    for amount in ["12.5", r#""12.505""#, r#""1000.00""#, r#""twelve""#, r#""""#] {
+        let error = schema.encode_text(&value(amount), None).unwrap_err().to_string();
+        assert!(error.starts_with("amount: bytes: it must be a decimal in a string"), "{amount}: {error}");
+    }
+}

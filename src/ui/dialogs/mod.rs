@@ -141,7 +141,9 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
         Dialog::EditRecord(set) => {
             html! { <EditRecord topics={writable()} records={set.clone()} formats={app.formats.of(&set.topic)} /> }
         }
-        Dialog::Resend(set) => html! { <Resend topics={writable()} records={set.clone()} {is_paused} /> },
+        Dialog::Resend(set) => {
+            html! { <Resend topics={writable()} records={set.clone()} resent={app.resent_of(&set.topic)} {is_paused} /> }
+        }
         Dialog::ExportRecords(set) => html! { <Export records={set.clone()} /> },
         Dialog::ImportRecords { topic } => {
             html! { if let Some(topic) = app.screen.topic(topic).cloned() { <Import {topic} {is_paused} /> } }

@@ -58,7 +58,7 @@ const POSITIONS: [(&str, &str); 4] = [
     (FIRST, "the first record"),
     (LATEST, "the next new record"),
     (TIME, "the first record at a time"),
-    (SKIP, "the record after the next one"),
+    (SKIP, "the second record (skip one)"),
 ];
 const FIRST: &str = "-2";
 const LATEST: &str = "-1";

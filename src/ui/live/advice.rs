@@ -79,10 +79,10 @@ fn row(ui: &Ui, finding: &Finding) -> Html {
                 <p>{ finding.evidence.clone() }</p>
                 <p class="links">
                     { record_link(ui, finding) }
-                    if let Some(group) = finding.group.clone().filter(|_| finding.is_record_certain) {
+                    if let Some((group, record)) = finding.group.clone().zip(finding.record.as_ref()) {
                         <button class="inline-link"
                             onclick={ui.on_open(Dialog::ResetOffsets { group, skipped: finding.record.clone() })}>
-                            { "Skip the record" }
+                            { format!("Skip offset {}", text::format_number(record.offset)) }
                         </button>
                     }
                     <button class="inline-link" onclick={show_requests}>{ "Show the requests" }</button>

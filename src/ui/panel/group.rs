@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use shore_base::Collect;
 use shore_page::state::layout::state_diagram::{CONSUMER_GROUP, GROUP};
 use shore_page::state::{App, Dialog, Selection};
 use shore_view::message::{AssignedPartition, CommittedOffset, Group, GroupType, Member, Ownership, Subject};
@@ -231,13 +232,35 @@ fn committed_offsets(app: &App, group: &Group) -> Html {
         } else {
             <table class="table">
                 { table_head(columns) }
-                <tbody>{ for group.committed.iter().map(|committed| offset_row(app, group, committed)) }</tbody>
+                <tbody>
+                    <>{ for group.committed.iter().map(|committed| offset_row(app, group, committed)) }</>
+                    <>{ for uncommitted_rows(app, group) }</>
+                </tbody>
             </table>
             <ResetButton group={group.id.clone()} />
             <p class="small muted">{ lag_note }</p>
         }
     };
     unfolded("Committed offsets", "", content)
+}
+
+/// On the page of a running broker, the lag of a group includes the partitions in which it has no offset.
+fn uncommitted_rows(app: &App, group: &Group) -> Vec<Html> {
+    let committed = group.committed.iter().map(|it| (&it.topic, it.partition)).collect_set();
+    let mut rows = Vec::new();
+    for topic in group.live.iter().flat_map(|live| &live.topic_lags).filter_map(|(name, _)| app.screen.topic(name)) {
+        for partition in topic.partitions.iter().filter(|it| !committed.contains(&(&topic.name, it.index))) {
+            rows.push(html! {
+                <tr key={text::partition(&topic.name, partition.index)}>
+                    <td><code>{ text::partition(&topic.name, partition.index) }</code></td>
+                    <td>{ "none" }</td>
+                    <td>{ text::format_number(partition.high_watermark) }</td>
+                    <td>{ text::format_number(partition.records) }</td>
+                </tr>
+            });
+        }
+    }
+    rows
 }
 
 fn offset_row(app: &App, group: &Group, committed: &CommittedOffset) -> Html {

@@ -26,7 +26,7 @@ pub fn topics(app: &App, name: Option<&AttrValue>) -> Html {
             <TopicPage key={&**name} name={name.clone()} {screen} show_internal={app.show_internal}
                 configs={app.configs.clone().filter(|(owner, _)| **owner == **name).map(|(_, configs)| configs)}
                 defaults={app.defaults.clone()} records={app.records.clone()} formats={app.formats.of(name)}
-                resent={app.screen.topic(name).and_then(|topic| app.resent.get(&topic.id)).cloned().unwrap_or_default()}
+                resent={app.resent_of(name)}
                 jumps={app.jumps}
                 selection={app.selection.clone()} />
         },

@@ -355,6 +355,11 @@ impl LiveMember {
 }
 
 impl LiveGroup {
+    /// `None` if the group has committed nothing in this partition since the ledger began.
+    pub fn committed(&self, topic: &str, partition: i32) -> Option<i64> {
+        self.committed.get(&(topic.into(), partition)).copied()
+    }
+
     /// The time since which the group is stable, if the ledger has seen its last rebalance end.
     pub fn stable_since(&self) -> Option<Instant> {
         self.rebalances.back()?.end

@@ -100,7 +100,6 @@ struct Symptom<'a> {
     evidence: String,
     requests: Evidence,
     record: Option<RecordAddress>,
-    is_record_certain: bool,
 }
 
 impl Advisor {
@@ -114,7 +113,10 @@ impl Advisor {
         let now = world.now();
         self.next_check = now + CHECK_INTERVAL;
         for entry in &mut self.entries {
-            entry.finding.is_resolved = true;
+            entry.finding.is_resolved = !is_still_stuck(world, &entry.finding);
+            if !entry.finding.is_resolved {
+                entry.last_seen = now;
+            }
         }
         let Some(live) = ledger(world).live().filter(|live| live.has_had_clients) else { return };
         let has_members = live.groups().any(|(_, group)| !group.members.is_empty());
@@ -212,7 +214,6 @@ impl<'a> Symptom<'a> {
             evidence: String::new(),
             requests: Evidence { client: client.id.clone(), api_keys, group: None },
             record: None,
-            is_record_certain: false,
         }
     }
 
@@ -233,11 +234,20 @@ impl<'a> Symptom<'a> {
             spring_setting: changes::for_spring(self.check, self.client).into(),
             note: note.into(),
             record: self.record.clone(),
-            is_record_certain: self.is_record_certain,
             group_state: self.check.group_state().map(Into::into),
             lesson: (info.lesson.0.into(), info.lesson.1.into()),
         }
     }
+}
+
+/// Stopping a stuck service solves nothing. Its finding holds until the group has gone past the record.
+fn is_still_stuck(world: &World, finding: &Finding) -> bool {
+    let Some((record, id)) = finding.record.as_ref().zip(finding.group.as_ref()) else { return false };
+    let group = ledger(world).live().and_then(|live| live.group(id));
+    let log = ledger(world).partition(&record.topic, record.partition);
+    let has_record = log.is_some_and(|log| (log.start_offset..log.high_watermark).contains(&record.offset));
+    let is_ahead = group.is_some_and(|group| group.committed(&record.topic, record.partition) <= Some(record.offset));
+    !finding.is_resolved && has_record && is_ahead
 }
 
 /// Such as `14 s`.

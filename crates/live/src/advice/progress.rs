@@ -172,7 +172,9 @@ impl GroupProgress {
             let committed = offsets.get(&name).copied();
             let Some(offset) = committed.or(reading.map(|it| it.first_offset)) else { continue };
             let moved = PartitionProgress { offset, waited: Duration::ZERO, seen_at: scene.now, was_stuck: false };
-            let progress = self.partitions.entry(id.clone()).or_insert(moved);
+            // A fast consumer can fetch and commit before the first check sees the partition.
+            let first = PartitionProgress { offset: reading.map_or(offset, |it| it.first_offset), ..moved };
+            let progress = self.partitions.entry(id.clone()).or_insert(first);
             let records = reading.map_or(0, |reading| lag(offset) - lag(reading.position));
             member.committed_records += committed.map_or(0, |offset| lag(progress.offset) - lag(offset)).max(0);
             member.lag += lag(offset);
@@ -348,7 +350,6 @@ fn stuck<'a>(
             .to_owned(),
         evidence: format!("{evidence} Its lag is {}.", format_number(member.lag)),
         record: Some(RecordAddress { topic: topic.into(), partition, offset }),
-        is_record_certain: is_certain,
         ..Symptom::of_client(Check::StuckConsumer, member.client, &[ApiKey::Fetch, ApiKey::OffsetCommit])
     }
 }

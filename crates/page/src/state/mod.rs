@@ -477,6 +477,11 @@ impl App {
         }
     }
 
+    /// The records of a topic that this page has sent again.
+    pub fn resent_of(&self, topic: &str) -> Rc<BTreeSet<PartitionOffset>> {
+        self.screen.topic(topic).and_then(|topic| self.resent.get(&topic.id)).cloned().unwrap_or_default()
+    }
+
     fn mark_resent(&mut self, topic: &str, offsets: impl IntoIterator<Item = PartitionOffset>) {
         if let Some(topic) = self.screen.topic(topic) {
             Rc::make_mut(self.resent.entry(topic.id.clone()).or_default()).extend(offsets);

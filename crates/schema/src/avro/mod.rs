@@ -4,6 +4,7 @@ mod compatibility;
 mod defaults;
 mod fields;
 mod json;
+mod logical;
 mod rewrite;
 mod sample;
 
@@ -14,6 +15,7 @@ use apache_avro::types::Value;
 use serde_json::json;
 
 pub(crate) use self::compatibility::check_reading;
+use self::logical::LogicalTypes;
 use self::rewrite::Rewriter;
 pub use self::rewrite::is_inlined_avro;
 pub(crate) use self::rewrite::normalize;
@@ -25,6 +27,8 @@ pub(crate) struct Avro {
     /// A record with a field for each import, and a last one for the schema. The library's own function for imports
     /// parses them in the order of a hash map.
     bundle: Box<Schema>,
+    /// The schema and its imports, if any of them has a logical type.
+    logical_texts: Vec<String>,
 }
 
 impl Avro {
@@ -41,7 +45,14 @@ impl Avro {
         let bundle = json!({ "type": "record", "name": "__KafkaShoreBundle", "fields": fields });
         let bundle = Schema::parse(bundle).map_err(|error| error.to_string())?;
         ResolvedSchema::try_from(&bundle).map_err(|error| error.to_string())?;
-        Ok(Self { bundle: Box::new(bundle) })
+        let texts = [text].into_iter().chain(imports.iter().map(|import| import.text));
+        let has_logical_types = texts.clone().any(|text| text.contains("logicalType"));
+        let logical_texts = texts.filter(|_| has_logical_types).map(str::to_owned).collect();
+        Ok(Self { bundle: Box::new(bundle), logical_texts })
+    }
+
+    pub(crate) fn logical_types(&self) -> LogicalTypes {
+        LogicalTypes::parse(&self.logical_texts)
     }
 
     pub(crate) fn decode(&self, payload: &[u8]) -> Result<Data, String> {

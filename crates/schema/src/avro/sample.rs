@@ -9,7 +9,9 @@ use crate::sample::SampleBudget;
 
 impl Avro {
     pub(crate) fn sample(&self) -> Data {
-        sample(self.root(), "text", &self.names(), SampleBudget::FULL)
+        let mut data = sample(self.root(), "text", &self.names(), SampleBudget::FULL);
+        self.logical_types().complete_sample(&mut data);
+        data
     }
 }
 

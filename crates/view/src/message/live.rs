@@ -147,8 +147,6 @@ pub struct Finding {
     pub lesson: (Rc<str>, Rc<str>),
     /// The record at which a group is stuck.
     pub record: Option<RecordAddress>,
-    /// Otherwise it is only the first record that the group has not committed, and a neighbour can be the cause.
-    pub is_record_certain: bool,
     /// What the page says in place of the group's state, such as `stuck`.
     pub group_state: Option<Rc<str>>,
 }

@@ -1,13 +1,14 @@
 //! The dialogs that send records again, export them and import them.
 
 use std::cell::Cell;
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use gloo::file::File;
 use gloo::file::futures::read_as_bytes;
 use gloo::timers::future::TimeoutFuture;
 use shore_page::state::Msg;
-use shore_page::state::record_tools::{self, RecordSet, Resendable};
+use shore_page::state::record_tools::{self, PartitionOffset, RecordSet, Resendable};
 use shore_sim::RecordLine;
 use shore_view::message::Topic;
 use shore_view::text;
@@ -27,22 +28,28 @@ pub struct ResendProps {
     /// All topics except the internal ones.
     pub topics: Vec<Rc<Topic>>,
     pub records: RecordSet,
+    /// The records of the topic that this page has already sent again.
+    pub resent: Rc<BTreeSet<PartitionOffset>>,
     pub is_paused: bool,
 }
 
 #[component]
-pub fn Resend(ResendProps { topics, records: set, is_paused }: &ResendProps) -> Html {
+pub fn Resend(ResendProps { topics, records: set, resent, is_paused }: &ResendProps) -> Html {
     let transfer = use_transfer();
     let loaded = use_resendable(&transfer, set);
     let choice = use_state_eq(|| None::<Rc<str>>);
     let has_started = use_state_eq(|| false);
-    let Some(records) = loaded.filter(|_| !*has_started) else {
+    let repeats = use_state_eq(|| false);
+    let Some(all) = loaded.filter(|_| !*has_started) else {
         return transfer.frame("Send again", *is_paused);
     };
+    let new = all.iter().filter(|record| !resent.contains(&record.stored_at));
+    let repeated = all.len() - new.clone().count();
+    let records = if repeated == 0 || *repeats { all.clone() } else { Rc::new(new.cloned().collect()) };
     let find = |name: &str| topics.iter().find(|topic| *topic.name == *name);
     let origin = |record: &Resendable| find(&record.origin.as_ref()?.0);
-    let common = records.first().and_then(origin).filter(|it| records.iter().all(|other| origin(other) == Some(it)));
-    let has_several_origins = common.is_none() && !records.is_empty() && records.iter().all(|it| origin(it).is_some());
+    let common = all.first().and_then(origin).filter(|it| all.iter().all(|other| origin(other) == Some(it)));
+    let has_several_origins = common.is_none() && !all.is_empty() && all.iter().all(|it| origin(it).is_some());
     // An empty name stands for the origin of each record.
     let default = common.map(|topic| &topic.name).unwrap_or(&set.topic);
     let target = (*choice).clone().unwrap_or_else(|| if has_several_origins { "".into() } else { default.clone() });
@@ -73,6 +80,12 @@ pub fn Resend(ResendProps { topics, records: set, is_paused }: &ResendProps) -> 
                     <>{ for topics.iter().map(|topic| name_option(&topic.name, topic.name == target)) }</>
                 </select>
             </label>
+            if repeated > 0 {
+                <label class="group form-warning">
+                    <input type="checkbox" checked={*repeats} onchange={on_toggle(&repeats)} />
+                    { format!("Include {} that you have already sent again", text::count(repeated, "record")) }
+                </label>
+            }
             <p class="small muted">
                 { "This adds a copy of each record to the end of the topic, and all its groups read the copies. They \
                    keep their order, keys, bytes and headers, except those of an error. The records also stay here." }

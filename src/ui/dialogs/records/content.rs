@@ -171,7 +171,8 @@ impl Content {
     }
 
     pub fn value_field(&self, has_formats: bool, disabled: bool) -> Html {
-        let rows = self.draft.text.lines().count().clamp(3, 12).to_string();
+        const COLUMNS: usize = 64;
+        let rows = self.draft.text.lines().map(|line| line.len() / COLUMNS + 1).sum::<usize>().clamp(3, 12).to_string();
         let schemas = self.source.schemas.iter().flat_map(|schemas| schemas.iter());
         let schema = schemas.into_iter().find(|schema| self.draft.encoding == Encoding::Schema(schema.id));
         html! {
@@ -227,6 +228,7 @@ impl Content {
         };
         let options: Html = choices.iter().enumerate().map(option).collect();
         let draft = self.draft.clone();
+        let is_value = self.source.part == "value";
         let samples: Vec<_> = choices.iter().map(|(encoding, _)| (*encoding, self.sample_for(*encoding))).collect();
         let onchange = move |event: Event| {
             let index = event.target_unchecked_into::<HtmlSelectElement>().selected_index();
@@ -235,6 +237,8 @@ impl Content {
             let shows_bytes = !draft.is_edited || [*encoding, draft.encoding].contains(&Encoding::Hex);
             let bytes = draft.encoding.encode(&draft.text).and_then(Result::ok).filter(|_| shows_bytes);
             let text = bytes.and_then(|bytes| encoding.decode(&bytes)).map_or(draft.text.clone(), Into::into);
+            let needs_number = is_value && text.is_empty() && matches!(encoding, Encoding::Int | Encoding::Long);
+            let text = if needs_number { "0".into() } else { text };
             draft.set(Draft { encoding: *encoding, text, is_edited: true });
             // What the visitor has typed stays.
             if let Some(sample) = sample.as_ref().filter(|_| draft.text.is_empty()) {
@@ -276,7 +280,9 @@ impl Content {
 
 fn hint(format: SchemaFormat) -> &'static str {
     match format {
-        SchemaFormat::Avro => r#"Sent in Avro's binary form. A union names its type, as in {"string": "a"}."#,
+        SchemaFormat::Avro => {
+            r#"Sent in Avro's binary form. A union names its type, as in {"string": "a"}, and a decimal is "1.50"."#
+        }
         SchemaFormat::Protobuf => {
             "Sent in Protobuf's binary form. A new value has the first message type of the schema."
         }

@@ -40,7 +40,7 @@ pub struct Consumer {
     pub selection: Selection,
     /// In this topic.
     pub lag: Option<i64>,
-    /// False if a group has no offset for some partition, whose lag then counts all records.
+    /// Without a commit in this topic, the lag counts all records.
     pub has_commits: bool,
     /// `None` while all is well.
     pub state: Option<(Rc<str>, Tone)>,
@@ -137,9 +137,7 @@ fn consumers(screen: &Screen, group: &Group, topic: &Rc<str>) -> Vec<Consumer> {
     };
     let reads_topic = lag.is_some() || group.topics().contains(topic);
     let selection = Selection::Group { id: group.id.clone() };
-    let commits = group.committed.iter().filter(|committed| committed.topic == *topic).count();
-    let filled = screen.topic(topic).map_or(0, |it| it.partitions.iter().filter(|it| it.records > 0).count());
-    let has_commits = group.kind == GroupType::Share || commits >= filled;
+    let has_commits = group.kind == GroupType::Share || group.committed.iter().any(|it| it.topic == *topic);
     let consumer =
         || Consumer { has_commits, name: group.id.clone(), selection, lag, state: state(screen, group, topic, lag) };
     reads_topic.then(consumer).into_iter().collect()

@@ -190,7 +190,7 @@ pub(super) fn counts(client: &live::LiveClient, records: i64) -> Counts {
 fn complete_group(group: &mut Group, ledger: &Ledger, live: &LiveLedger, now: Instant) {
     let seen = live.group(&group.id);
     let summary = seen.map(|seen| groups::summary(seen, now)).unwrap_or_default();
-    let topic_lags = add_lags(group, ledger);
+    let topic_lags = add_lags(group, ledger, live);
     let origin = if group.committed.is_empty() { LagOrigin::LogStart } else { LagOrigin::CommittedOffset };
     let records = topic_lags.iter().map(|(_, lag)| *lag).reduce(i64::saturating_add);
     let lag = records.map(|records| GroupLag { records, origin });
@@ -222,7 +222,7 @@ fn complete_group(group: &mut Group, ledger: &Ledger, live: &LiveLedger, now: In
 }
 
 /// A broker knows only the committed offsets, so all lags count from those. Returns the lag in each topic.
-fn add_lags(group: &mut Group, ledger: &Ledger) -> Vec<(Rc<str>, i64)> {
+fn add_lags(group: &mut Group, ledger: &Ledger, live: &LiveLedger) -> Vec<(Rc<str>, i64)> {
     let id = group.id.clone();
     for committed in &mut group.committed {
         committed.lag = ledger.group_lag(&id, (&committed.topic, committed.partition), committed.offset);
@@ -241,7 +241,13 @@ fn add_lags(group: &mut Group, ledger: &Ledger) -> Vec<(Rc<str>, i64)> {
         let sum = ledger.partitions_of(&topic).filter_map(|index| lag(&topic, index)).reduce(i64::saturating_add)?;
         Some((topic, sum))
     };
-    group.topics().into_iter().filter_map(topic_lag).collect()
+    // A group that has lost its members before its first commit has no topics, but its clients have fetched some.
+    let clients =
+        live.clients().filter(|client| client.closed_at.is_none() && client.only_group().is_some_and(|it| **it == *id));
+    let fetched = clients.flat_map(|client| client.readings.keys()).map(|(topic, _)| Rc::from(&**topic));
+    let topics = group.topics();
+    let topics = if topics.is_empty() { fetched.collect_set().into_iter().collect() } else { topics };
+    topics.into_iter().filter_map(topic_lag).collect()
 }
 
 /// A consumer that assigns its partitions itself.
