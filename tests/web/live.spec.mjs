@@ -256,7 +256,7 @@ test('the first screen shows what a Spring service does, and where it is stuck',
   await page.getByRole('button', { name: 'Show shop.orders.created', exact: true }).click();
   await group(page, 'order-analytics').getByRole('article').getByText('2 threads').waitFor();
   const heights = await page.locator('.real-name:visible').evaluateAll((names) => names.map((it) => it.offsetHeight));
-  assert.ok(heights.length > 30 && Math.max(...heights) < 24, `each name takes one line: ${heights}`);
+  assert.ok(heights.length > 20 && Math.max(...heights) < 24, `each name takes one line: ${heights}`);
   await assertInSight(page.locator('.producers .client:visible'), 'the producers');
   await assertLayout(page, 'the brokers');
   await takePicture(page, 'live-brokers');

@@ -98,12 +98,10 @@ fn admin(action: &AdminAction) -> Option<String> {
             command.flag("execute").0
         }
         AdminAction::SetOffsets { group, topic, offset } => {
-            const MAX_COMMANDS: usize = 3;
-            let command = |(partition, offset)| {
-                let command = Tool::new("consumer-groups").flag("reset-offsets").option("group", group);
-                command.option("topic", format!("{topic}:{partition}")).option("to-offset", offset).flag("execute").0
-            };
-            (offset.len() <= MAX_COMMANDS).then(|| offset.iter().map(command).collect::<Vec<_>>().join("\n"))?
+            // The tool takes one offset for all the partitions that it is given.
+            let (partition, offset) = offset.first_key_value().filter(|_| offset.len() == 1)?;
+            let command = Tool::new("consumer-groups").flag("reset-offsets").option("group", group);
+            command.option("topic", format!("{topic}:{partition}")).option("to-offset", offset).flag("execute").0
         }
         AdminAction::ElectLeader { .. } | AdminAction::SpreadPartitions => return None,
     })
