@@ -188,3 +188,26 @@ test('offsets are reset to a time, or past one record, as the preview says', LON
   await button(dialog(page), 'Reset').click();
   await untilEqual(committed, ['1', '2', '0']);
 });
+
+test(
+  'a Protobuf record has the chosen message type, and the next one starts with that type',
+  LONG,
+  async ({ page }) => {
+    const schema = "syntax = 'proto3'; message Address { string city = 1; } message Shipment { string order_id = 1; }";
+    await page.goto(
+      `${sharedRoute(1, [...TOPICS, `register-schema subject=orders-value format=protobuf schema="${schema}"`])}/schemas`,
+    );
+    await page.getByText('order_id').first().waitFor();
+    await openTopic(page, 'orders');
+    const value = dialog(page).getByRole('textbox', { name: 'Value', exact: true });
+    const shipment = '{\n  "order_id": "order_id"\n}';
+    await button(page, 'Send a record').click();
+    await untilEqual(() => value.inputValue(), '{\n  "city": "city"\n}');
+    await dialog(page).getByLabel('Value as').selectOption('orders-value, version 1 (Shipment)');
+    await untilEqual(() => value.inputValue(), shipment);
+    await fill(page, { Value: '{"orderId": "a"}' }, 'Send');
+    await page.getByRole('cell', { name: '{"order_id":"a"}' }).waitFor();
+    await button(page, 'Send a record').click();
+    await untilEqual(() => value.inputValue(), shipment);
+  },
+);

@@ -3,12 +3,23 @@
 use crate::{Data, DataError, Parsed, Schema, parse_json};
 
 impl Schema {
+    /// The message types of a Protobuf schema. The other methods take an index into this list as `message`, and ignore
+    /// it for other formats.
+    pub fn message_names(&self) -> Vec<String> {
+        if let Parsed::Protobuf(protobuf) = &self.parsed { protobuf.message_names() } else { Vec::new() }
+    }
+
+    /// The message type of the bytes that follow the schema id. They may be truncated.
+    pub fn message_of(&self, payload: &[u8]) -> Option<usize> {
+        if let Parsed::Protobuf(protobuf) = &self.parsed { protobuf.message_of(payload) } else { None }
+    }
+
     /// A value that fits the schema, as indented JSON. That of a huge or endless schema may need corrections.
-    pub fn sample(&self) -> String {
+    pub fn sample(&self, message: usize) -> String {
         indent(&match &self.parsed {
             Parsed::Avro(avro) => avro.sample(),
             Parsed::Json(json) => json.sample(),
-            Parsed::Protobuf(protobuf) => protobuf.sample(),
+            Parsed::Protobuf(protobuf) => protobuf.sample(message),
         })
     }
 
@@ -25,9 +36,9 @@ impl Schema {
         }
     }
 
-    /// Converts JSON to the bytes that follow the schema id. Avro needs its own JSON encoding. A Protobuf value has the
-    /// message type of the payload `original`, or else the first one of the file.
-    pub fn encode_text(&self, text: &str, original: Option<&[u8]>) -> Result<Vec<u8>, DataError> {
+    /// Converts JSON to the bytes that follow the schema id. Avro needs its own JSON encoding. `original` is the
+    /// payload that the text was decoded from.
+    pub fn encode_text(&self, text: &str, message: usize, original: Option<&[u8]>) -> Result<Vec<u8>, DataError> {
         let value = parse_json(text)?;
         let payload = match &self.parsed {
             Parsed::Avro(avro) => {
@@ -36,7 +47,7 @@ impl Schema {
                 avro.encode(&data.to_value())
             }
             Parsed::Json(json) => json.check_value(&value).map(|()| text.into()),
-            Parsed::Protobuf(protobuf) => protobuf.encode(&value, original),
+            Parsed::Protobuf(protobuf) => protobuf.encode(&value, message, original),
         };
         payload.map_err(DataError)
     }

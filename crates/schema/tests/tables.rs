@@ -389,13 +389,13 @@ const EDITED_VALUES: [(Format, &str, &[Edit]); 3] = [
 fn a_sample_fits_its_schema_and_an_edited_value_is_checked() {
     for (format, text, values) in EDITED_VALUES {
         let schema = Schema::parse(format, text, &[]).unwrap();
-        let sample = schema.sample();
+        let sample = schema.sample(0);
         for (value, error) in values.iter().copied().chain([(&*sample, "")]) {
-            match schema.encode_text(value, None) {
+            match schema.encode_text(value, 0, None) {
                 Ok(payload) => {
                     assert_eq!(error, "", "{value}");
                     let decoded = schema.decode_text(&payload).unwrap();
-                    let again = schema.encode_text(&decoded, Some(&payload)).unwrap();
+                    let again = schema.encode_text(&decoded, 0, Some(&payload)).unwrap();
                     assert_eq!(schema.decode(&again), schema.decode(&payload), "{value}");
                     assert!(!value.contains("993") || decoded.contains("993"), "{decoded}");
                 }
@@ -412,13 +412,26 @@ fn a_decimal_is_edited_as_a_number() {
         {"name":"fee","type":{"type":"fixed","name":"Fee","size":2,"logicalType":"decimal","precision":4}},
         {"name":"refunds","type":{"type":"array","items":["null","Fee"]}}]}"#;
     let schema = Schema::parse(Format::Avro, text, &[]).unwrap();
-    assert!(schema.encode_text(&schema.sample(), None).is_ok());
+    assert!(schema.encode_text(&schema.sample(0), 0, None).is_ok());
     let value = |amount| format!(r#"{{"amount":{{"bytes":{amount}}},"fee":"-1","refunds":[{{"shop.Fee":"128"}}]}}"#);
-    let payload = schema.encode_text(&value(r#""12.5""#), None).unwrap();
+    let payload = schema.encode_text(&value(r#""12.5""#), 0, None).unwrap();
     assert_eq!(payload, [2, 4, 0x04, 0xe2, 0xff, 0xff, 2, 2, 0x00, 0x80, 0]);
     assert_eq!(schema.decode_text(&payload).unwrap().replace([' ', '\n'], ""), value(r#""12.50""#));
     for amount in ["12.5", r#""12.505""#, r#""1000.00""#, r#""twelve""#, r#""""#] {
-        let error = schema.encode_text(&value(amount), None).unwrap_err().to_string();
+        let error = schema.encode_text(&value(amount), 0, None).unwrap_err().to_string();
         assert!(error.starts_with("amount: bytes: it must be a decimal in a string"), "{amount}: {error}");
+    }
+}
+
+#[test]
+fn a_protobuf_value_has_the_chosen_message_type() {
+    let text = "syntax = 'proto3'; message Address {} message Shipment { string order_id = 1; message Item {} }";
+    let schema = Schema::parse(Format::Protobuf, text, &[]).unwrap();
+    assert_eq!(schema.message_names(), ["Address", "Shipment", "Shipment.Item"]);
+    for (message, value, expected) in
+        [(0, "{}", &[0][..]), (1, r#"{"orderId":"a"}"#, &[2, 2, 10, 1, b'a']), (2, "{}", &[4, 2, 0])]
+    {
+        assert_eq!(schema.encode_text(value, message, None).unwrap(), expected);
+        assert_eq!(schema.message_of(expected), Some(message));
     }
 }

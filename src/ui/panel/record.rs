@@ -5,7 +5,7 @@ use std::rc::Rc;
 use shore_page::state::record_tools::{Formats, RecordChoice, RecordSet};
 use shore_page::state::{App, Dialog, Msg, Selection};
 use shore_sim::Acknowledgement;
-use shore_view::message::dead_letter::{DeadLetter, header_value, is_error_header};
+use shore_view::message::dead_letter::{DeadLetter, header_value, is_error_header, root_cause};
 use shore_view::message::format::{self, Format};
 use shore_view::message::{BatchState, Content, Details, Member, Query, Record, RecordRef};
 use shore_view::text;
@@ -142,10 +142,13 @@ fn RecordView(props: &RecordViewProps) -> Html {
 }
 
 fn failure(ui: &Ui, letter: &DeadLetter) -> Html {
+    let is_repeated = |cause: &&str| cause.split_once(": ").is_some_and(|(_, message)| letter.error.contains(message));
+    let cause = letter.stack_trace.as_deref().and_then(root_cause).filter(|cause| !is_repeated(cause));
     let original = letter.topic.as_deref().zip(letter.partition).zip(letter.offset);
     html! {
         <section class="dead-letter">
             if !letter.error.is_empty() { <p class="form-error">{ letter.error.clone() }</p> }
+            if let Some(cause) = cause { <p class="small">{ format!("Caused by {}", text::shorten(cause, 300)) }</p> }
             if let Some(((topic, partition), offset)) = original {
                 <p class="small">
                     { format!("It comes from offset {} ", text::format_number(offset)) }

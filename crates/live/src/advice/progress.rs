@@ -32,6 +32,7 @@ const FETCH_PAUSE: Duration = Duration::from_secs(15);
 const MAX_CHECK_PAUSE: Duration = Duration::from_secs(3);
 
 const MIN_REFETCHES: u32 = 3;
+const MAX_OTHER_SUSPECTS: usize = 3;
 
 /// With its defaults, the Java client has 300 seconds for a poll of 500 records.
 const MAX_RECORD_TIME: Duration = Duration::from_millis(600);
@@ -259,7 +260,13 @@ impl GroupProgress {
             _ => format!("this record and {} more", format_number(waiting - 1)),
         };
         let name = shown(&client.name);
-        let evidence = format!("{name} has fetched {fetched}, and has committed nothing for {}.", seconds(duration));
+        let mut evidence =
+            format!("{name} has fetched {fetched}, and has committed nothing for {}.", seconds(duration));
+        for other in member.waiting.iter().filter(|other| other.id != first.id).take(MAX_OTHER_SUSPECTS) {
+            let partition = text::partition(&other.id.0, other.id.1);
+            evidence +=
+                &format!(" The cause can also be near offset {} of {partition}.", format_number(other.progress.offset));
+        }
         Some(stuck(scene, member, (first.id, first.progress.offset), is_certain, &evidence))
     }
 

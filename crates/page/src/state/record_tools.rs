@@ -6,7 +6,7 @@ use std::rc::Rc;
 use shore_sim::RecordLine;
 use shore_view::message::dead_letter::{DeadLetter, is_error_header};
 use shore_view::message::format::Format;
-use shore_view::message::{Content, Record, RecordFilter};
+use shore_view::message::{Content, Record, RecordFilter, SchemaType};
 use shore_view::{names, text};
 
 /// A partition and an offset.
@@ -121,8 +121,8 @@ pub enum Encoding {
     Int,
     Long,
     Hex,
-    /// JSON, for the schema with this id. Only the cluster can convert it.
-    Schema(i32),
+    /// JSON, for a schema of the registry. Only the cluster can convert it.
+    Schema(SchemaType),
 }
 
 impl Encoding {

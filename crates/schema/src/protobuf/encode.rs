@@ -12,30 +12,66 @@ use crate::Data;
 use crate::sample::SampleBudget;
 
 impl Protobuf {
-    pub(crate) fn encode(&self, value: &Json, original: Option<&[u8]>) -> Result<Vec<u8>, String> {
-        let (descriptor, indexes) = match original {
-            Some(payload) => {
-                let (descriptor, message) = self.split_indexes(payload)?;
-                (descriptor, &payload[..payload.len() - message.len()])
-            }
-            None => (self.file.messages().next().ok_or("the schema has no message")?, &[0][..]),
-        };
-        Ok([indexes, &encode_message(&descriptor, value, descriptor.name())?].concat())
+    /// Each message type with its message indexes, in the order of the file.
+    fn message_types(&self) -> Vec<(MessageDescriptor, Vec<usize>)> {
+        let mut types: Vec<_> = self.file.messages().enumerate().map(|(index, it)| (it, vec![index])).collect();
+        let mut next = 0;
+        while let Some((parent, path)) = types.get(next).cloned() {
+            let children = parent.child_messages().enumerate().filter(|(_, child)| !child.is_map_entry());
+            types.extend(children.map(|(index, child)| (child, [&path[..], &[index]].concat())));
+            next += 1;
+        }
+        types
     }
 
-    pub(crate) fn sample(&self) -> Data {
-        let first = self.file.messages().next();
-        first.map_or(Data::Fields(Vec::new()), |message| sample_message(&message, SampleBudget::FULL))
+    pub(crate) fn message_names(&self) -> Vec<String> {
+        self.message_types().iter().map(|(message, _)| message.full_name().to_owned()).collect()
     }
+
+    pub(crate) fn message_of(&self, payload: &[u8]) -> Option<usize> {
+        let (message, _) = self.split_indexes(payload).ok()?;
+        self.message_types().iter().position(|(other, _)| *other == message)
+    }
+
+    pub(crate) fn encode(&self, value: &Json, message: usize, original: Option<&[u8]>) -> Result<Vec<u8>, String> {
+        let (descriptor, path) = self.message_types().into_iter().nth(message).ok_or("the schema has no message")?;
+        // A client that writes no indexes cannot read them either.
+        let indexes = match original.filter(|payload| self.message_of(payload) == Some(message)) {
+            Some(payload) => payload[..payload.len() - self.split_indexes(payload)?.1.len()].to_vec(),
+            None => encode_indexes(&path),
+        };
+        Ok([indexes, encode_message(&descriptor, value, descriptor.name())?].concat())
+    }
+
+    pub(crate) fn sample(&self, message: usize) -> Data {
+        let types = self.message_types();
+        types.get(message).map_or(Data::Fields(Vec::new()), |(it, _)| sample_message(it, SampleBudget::FULL))
+    }
+}
+
+/// Their count and then each one, in the zigzag encoding. A single zero stands for the first message of the file.
+fn encode_indexes(path: &[usize]) -> Vec<u8> {
+    if path == [0] {
+        return vec![0];
+    }
+    let mut bytes = Vec::new();
+    for number in [path.len()].iter().chain(path) {
+        encode_varint(2 * *number as u64, &mut bytes);
+    }
+    bytes
 }
 
 /// Encodes the fields one by one, because the library would write a map in the order of a hash map.
 fn encode_message(descriptor: &MessageDescriptor, value: &Json, path: &str) -> Result<Vec<u8>, String> {
-    let members = value.as_object().ok_or_else(|| format!("{path} must be an object"))?;
-    if let Some(name) = members.keys().find(|name| descriptor.get_field_by_name(name).is_none()) {
-        return Err(format!("{path}.{name:.60} is not in the schema; remove it, or add it to the schema"));
+    let names = || descriptor.fields().map(|field| field.name().to_owned()).collect::<Vec<_>>().join(", ");
+    let members = value.as_object().ok_or_else(|| format!("{path} must be an object with {:.200}", names()))?;
+    let is_known = |name: &str| descriptor.fields().any(|field| [field.name(), field.json_name()].contains(&name));
+    if let Some(name) = members.keys().find(|name| !is_known(name)) {
+        return Err(format!("{path}.{name:.60} is not in the schema, whose fields are {:.200}", names()));
     }
-    let is_set = |field: &FieldDescriptor| !value[field.name()].is_null();
+    // Protobuf's own JSON has the names in camel case.
+    let member = |field: &FieldDescriptor| members.get(field.name()).unwrap_or(&value[field.json_name()]);
+    let is_set = |field: &FieldDescriptor| !member(field).is_null();
     if let Some(oneof) = descriptor.oneofs().find(|oneof| oneof.fields().filter(is_set).count() > 1) {
         return Err(format!("{path} may have only one field of {}", oneof.name()));
     }
@@ -44,7 +80,7 @@ fn encode_message(descriptor: &MessageDescriptor, value: &Json, path: &str) -> R
     }
     let mut bytes = Vec::new();
     for field in descriptor.fields().filter(is_set) {
-        encode_field(&field, &value[field.name()], &format!("{path}.{}", field.name()), &mut bytes)?;
+        encode_field(&field, member(&field), &format!("{path}.{}", field.name()), &mut bytes)?;
     }
     Ok(bytes)
 }

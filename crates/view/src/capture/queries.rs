@@ -102,8 +102,13 @@ pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromCluster {
         Query::WholeRecords(query) => {
             Details::Records(records::read_whole(query, world, &observer.nodes(world), recovered).unwrap_or_default())
         }
-        Query::SchemaChoices => Details::SchemaChoices(observer.nodes(world).schemas.choices()),
-        Query::Convert { id, conversion } => Details::Converted(observer.nodes(world).schemas.convert(*id, conversion)),
+        Query::SchemaChoices => {
+            Details::SchemaChoices(schemas::values::choices(world, &observer.nodes(world), recovered))
+        }
+        Query::Convert { schema, conversion } => {
+            let schemas = observer.nodes(world).schemas;
+            Details::Converted(schemas.type_of(*schema, conversion), schemas.convert(*schema, conversion))
+        }
         Query::Record { topic, partition, offset } => {
             match records::record_at(topic, *partition, *offset, world, &nodes(), recovered) {
                 Some(record) => Details::Record(record),

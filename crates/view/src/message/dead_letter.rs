@@ -62,6 +62,11 @@ impl DeadLetter {
     }
 }
 
+/// The innermost cause in a stack trace of Java. A failed deserialization has its reason only there.
+pub fn root_cause(stack_trace: &str) -> Option<&str> {
+    stack_trace.lines().rev().find_map(|line| line.strip_prefix("Caused by: "))
+}
+
 /// The value of a header as text. Spring writes its numbers and times as big-endian integers.
 pub fn header_value(name: &Content, value: &Content) -> String {
     let has_ending = |ending: &str| name.bytes.ends_with(ending.as_bytes());

@@ -77,7 +77,7 @@ pub use self::records::{
 };
 pub use self::schemas::{
     ByteLayout, Conversion, DiffLine, FieldBytes, RegistryCard, RejectedChange, Samples, SchemaChoice, SchemaDraft,
-    SchemaFormat, SchemaPage, SchemaQuery, SubjectDetails, Verdict, VersionSummary,
+    SchemaFormat, SchemaPage, SchemaQuery, SchemaType, SubjectDetails, Verdict, VersionSummary,
 };
 pub use self::screen::{BackgroundTasks, Clock, Outage, Screen, Storage};
 pub use self::security::{

@@ -31,9 +31,8 @@ pub enum Query {
     WholeRecords(RecordQuery),
     /// All versions of all subjects.
     SchemaChoices,
-    /// Uses the schema with this id.
     Convert {
-        id: i32,
+        schema: super::SchemaType,
         conversion: super::Conversion,
     },
     /// A record with its whole content.
@@ -105,8 +104,8 @@ pub enum Details {
     Schemas(Rc<SchemaPage>),
     Samples(Rc<Samples>),
     SchemaChoices(Vec<super::SchemaChoice>),
-    /// The bytes, or the text as UTF-8.
-    Converted(Result<Vec<u8>, String>),
+    /// The bytes, or the text as UTF-8. Decoded bytes have their own message type.
+    Converted(super::SchemaType, Result<Vec<u8>, String>),
     Security(Rc<SecurityPage>),
     GroupTimeline(Rc<super::GroupTimeline>),
     Metrics(Charts),

@@ -129,10 +129,21 @@ pub struct FieldBytes {
     pub length: usize,
 }
 
-/// A version of a subject, with which a record can be sent.
+/// A schema, and for Protobuf the index of one of its message types.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SchemaType {
+    pub id: i32,
+    pub message: usize,
+}
+
+/// A version of a subject, with which a record can be sent. Each message type is a choice of its own.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SchemaChoice {
-    pub id: i32,
+    pub value_type: SchemaType,
+    /// Only if the schema has several message types.
+    pub message_name: Option<String>,
+    /// The topic's newest record has this message type, or else it is the first one.
+    pub is_default: bool,
     pub subject: String,
     pub version: i32,
     pub format: SchemaFormat,

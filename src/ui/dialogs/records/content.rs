@@ -6,7 +6,7 @@ use std::rc::Rc;
 use shore_page::state::record_tools::Encoding;
 use shore_registry::schema::split_schema_id;
 use shore_view::message::format::Format;
-use shore_view::message::{Conversion, Details, Query, SchemaChoice, SchemaFormat};
+use shore_view::message::{Conversion, Details, Query, SchemaChoice, SchemaFormat, SchemaType};
 use wasm_bindgen_futures::spawn_local;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
@@ -59,9 +59,9 @@ pub fn use_content(source: Source) -> Content {
     let first = (!draft.is_edited).then(|| first_conversion(&source));
     let setter = draft.setter();
     let is_given = source.given.is_some();
-    use_conversion(first.clone().flatten(), move |id, text| {
+    use_conversion(first.clone().flatten(), move |schema, text| {
         if let Ok(text) = text {
-            setter.set(Draft { is_edited: false, ..schema_draft(id, &text) });
+            setter.set(Draft { is_edited: false, ..schema_draft(schema, &text) });
         }
     });
     let setter = draft.setter();
@@ -73,7 +73,7 @@ pub fn use_content(source: Source) -> Content {
 
     let converted = use_state_eq(|| None::<(Draft, Encoded)>);
     let conversion = match draft.encoding {
-        Encoding::Schema(id) => Some((id, Conversion::Encode { text: draft.text.clone(), original })),
+        Encoding::Schema(schema) => Some((schema, Conversion::Encode { text: draft.text.clone(), original })),
         _ => None,
     };
     let setter = converted.setter();
@@ -85,29 +85,32 @@ pub fn use_content(source: Source) -> Content {
     Content { source, draft, encoded, link }
 }
 
-fn first_conversion(source: &Source) -> Option<(i32, Conversion)> {
+fn first_conversion(source: &Source) -> Option<(SchemaType, Conversion)> {
     match &source.given {
-        Some(bytes) => Some((split_schema_id(bytes.as_ref()?)?.0, Conversion::Decode(bytes.clone()?))),
-        None => Some((source.latest_schema()?.id, Conversion::Sample)),
+        Some(bytes) => {
+            let (id, _) = split_schema_id(bytes.as_ref()?)?;
+            Some((SchemaType { id, message: 0 }, Conversion::Decode(bytes.clone()?)))
+        }
+        None => Some((source.latest_schema()?.value_type, Conversion::Sample)),
     }
 }
 
-fn schema_draft(id: i32, text: &[u8]) -> Draft {
-    Draft { encoding: Encoding::Schema(id), text: String::from_utf8_lossy(text).into(), is_edited: true }
+fn schema_draft(schema: SchemaType, text: &[u8]) -> Draft {
+    Draft { encoding: Encoding::Schema(schema), text: String::from_utf8_lossy(text).into(), is_edited: true }
 }
 
 /// Calls `done` with the result, unless the conversion has changed meanwhile.
 #[hook]
-fn use_conversion(conversion: Option<(i32, Conversion)>, done: impl FnOnce(i32, Encoded) + 'static) {
+fn use_conversion(conversion: Option<(SchemaType, Conversion)>, done: impl FnOnce(SchemaType, Encoded) + 'static) {
     let link = use_ui().link;
     use_effect_with(conversion, move |conversion| {
         let is_current = Rc::new(Cell::new(true));
-        if let Some((id, conversion)) = conversion.clone() {
+        if let Some((schema, conversion)) = conversion.clone() {
             let is_current = is_current.clone();
             spawn_local(async move {
-                let result = convert(&link, id, conversion).await;
+                let (schema, result) = convert(&link, schema, conversion).await;
                 if is_current.get() {
-                    done(id, result);
+                    done(schema, result);
                 }
             });
         }
@@ -115,16 +118,16 @@ fn use_conversion(conversion: Option<(i32, Conversion)>, done: impl FnOnce(i32, 
     });
 }
 
-async fn convert(link: &WorkerLink, id: i32, conversion: Conversion) -> Encoded {
-    match link.ask(Query::Convert { id, conversion }).await? {
-        Details::Converted(result) => result,
-        _ => Err("the cluster has not converted it".to_owned()),
+async fn convert(link: &WorkerLink, schema: SchemaType, conversion: Conversion) -> (SchemaType, Encoded) {
+    match link.ask(Query::Convert { schema, conversion }).await {
+        Ok(Details::Converted(schema, result)) => (schema, result),
+        _ => (schema, Err("the cluster has not converted it".to_owned())),
     }
 }
 
 impl Source {
     fn latest_schema(&self) -> Option<&SchemaChoice> {
-        self.schemas.as_ref()?.iter().rfind(|schema| schema.subject == self.subject)
+        self.schemas.as_ref()?.iter().rfind(|schema| schema.subject == self.subject && schema.is_default)
     }
 }
 
@@ -149,7 +152,7 @@ impl Content {
     /// The subject of the topic, if the content does not use one of its versions.
     pub fn ignored_subject(&self) -> Option<&str> {
         let mut own = self.source.schemas.as_ref()?.iter().filter(|schema| schema.subject == self.source.subject);
-        let fits = self.is_null_key() || own.any(|schema| self.draft.encoding == Encoding::Schema(schema.id));
+        let fits = self.is_null_key() || own.any(|schema| self.draft.encoding == Encoding::Schema(schema.value_type));
         self.source.latest_schema().filter(|_| !fits).map(|schema| &*schema.subject)
     }
 
@@ -174,7 +177,7 @@ impl Content {
         const COLUMNS: usize = 64;
         let rows = self.draft.text.lines().map(|line| line.len() / COLUMNS + 1).sum::<usize>().clamp(3, 12).to_string();
         let schemas = self.source.schemas.iter().flat_map(|schemas| schemas.iter());
-        let schema = schemas.into_iter().find(|schema| self.draft.encoding == Encoding::Schema(schema.id));
+        let schema = schemas.into_iter().find(|schema| self.draft.encoding == Encoding::Schema(schema.value_type));
         html! {
             <>
                 <label class="field"><span>{ "Value" }</span>
@@ -186,7 +189,7 @@ impl Content {
                     <div class="value-encoding">
                         { self.choice("Value as") }
                         if let Some(schema) = schema {
-                            <button type="button" class="button" onclick={self.on_sample(schema.id).reform(drop)}>
+                            <button type="button" class="button" onclick={self.on_sample(schema.value_type).reform(drop)}>
                                 { "Generate a sample" }
                             </button>
                             <p class="small muted">{ hint(schema.format) }</p>
@@ -212,12 +215,15 @@ impl Content {
         let all = self.source.schemas.as_deref().unwrap_or_default();
         let is_listed = |schema: &&SchemaChoice| {
             let is_latest = all.iter().all(|it| it.subject != schema.subject || it.version <= schema.version);
-            is_latest || schema.subject == self.source.subject || self.draft.encoding == Encoding::Schema(schema.id)
+            is_latest
+                || schema.subject == self.source.subject
+                || self.draft.encoding == Encoding::Schema(schema.value_type)
         };
         let (own, others): (Vec<_>, Vec<_>) =
             all.iter().filter(is_listed).partition(|it| it.subject == self.source.subject);
         let of_schema = |it: &SchemaChoice| {
-            (Encoding::Schema(it.id), format!("{}, version {} ({})", it.subject, it.version, it.format.label()))
+            let kind = it.message_name.as_deref().unwrap_or(it.format.label());
+            (Encoding::Schema(it.value_type), format!("{}, version {} ({kind})", it.subject, it.version))
         };
         let plain = Encoding::PLAIN.map(|(encoding, label)| (encoding, label.to_owned()));
         let choices: Vec<_> = plain.into_iter().chain(own.into_iter().rev().chain(others).map(of_schema)).collect();
@@ -228,6 +234,7 @@ impl Content {
         };
         let options: Html = choices.iter().enumerate().map(option).collect();
         let draft = self.draft.clone();
+        let is_sample = !draft.is_edited && self.source.given.is_none();
         let is_value = self.source.part == "value";
         let samples: Vec<_> = choices.iter().map(|(encoding, _)| (*encoding, self.sample_for(*encoding))).collect();
         let onchange = move |event: Event| {
@@ -241,7 +248,7 @@ impl Content {
             let text = if needs_number { "0".into() } else { text };
             draft.set(Draft { encoding: *encoding, text, is_edited: true });
             // What the visitor has typed stays.
-            if let Some(sample) = sample.as_ref().filter(|_| draft.text.is_empty()) {
+            if let Some(sample) = sample.as_ref().filter(|_| draft.text.is_empty() || is_sample) {
                 sample.emit(());
             }
         };
@@ -251,18 +258,18 @@ impl Content {
     }
 
     fn sample_for(&self, encoding: Encoding) -> Option<Callback<()>> {
-        if let Encoding::Schema(id) = encoding { Some(self.on_sample(id)) } else { None }
+        if let Encoding::Schema(schema) = encoding { Some(self.on_sample(schema)) } else { None }
     }
 
-    fn on_sample(&self, id: i32) -> Callback<()> {
+    fn on_sample(&self, schema: SchemaType) -> Callback<()> {
         let link = self.link.clone();
         let draft = self.draft.setter();
         Callback::from(move |()| {
             let link = link.clone();
             let draft = draft.clone();
             spawn_local(async move {
-                if let Ok(text) = convert(&link, id, Conversion::Sample).await {
-                    draft.set(schema_draft(id, &text));
+                if let (_, Ok(text)) = convert(&link, schema, Conversion::Sample).await {
+                    draft.set(schema_draft(schema, &text));
                 }
             });
         })
@@ -283,9 +290,7 @@ fn hint(format: SchemaFormat) -> &'static str {
         SchemaFormat::Avro => {
             r#"Sent in Avro's binary form. A union names its type, as in {"string": "a"}, and a decimal is "1.50"."#
         }
-        SchemaFormat::Protobuf => {
-            "Sent in Protobuf's binary form. A new value has the first message type of the schema."
-        }
+        SchemaFormat::Protobuf => "Sent in Protobuf's binary form. Bytes are in base64, and a timestamp is an object.",
         SchemaFormat::Json => "Sent as JSON after the schema id. Only types, enums and required fields are checked.",
     }
 }

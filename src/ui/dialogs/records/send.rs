@@ -61,7 +61,7 @@ pub fn SendRecord(props: &SendProps) -> Html {
 
     let value_bytes = if *is_tombstone { Some(None) } else { value.bytes() };
     let contents = key.bytes().zip(value_bytes);
-    let is_ready = contents.is_some();
+    let is_ready = contents.is_some() && schemas.is_some();
     let is_plain = [&key, &value].iter().all(|content| content.encoding() == Encoding::Text);
     let onsubmit = {
         let header_error = header_error.setter();
@@ -141,9 +141,11 @@ fn use_schemas() -> Option<Rc<[SchemaChoice]>> {
     let setter = schemas.setter();
     use_effect_with((), move |()| {
         spawn_local(async move {
-            if let Ok(Details::SchemaChoices(choices)) = link.ask(Query::SchemaChoices).await {
-                setter.set(Some(choices.into()));
-            }
+            let choices = match link.ask(Query::SchemaChoices).await {
+                Ok(Details::SchemaChoices(choices)) => choices,
+                _ => Vec::new(),
+            };
+            setter.set(Some(choices.into()));
         });
     });
     (*schemas).clone()

@@ -3,7 +3,7 @@
 
 mod diff;
 pub mod page;
-mod values;
+pub(super) mod values;
 
 use std::collections::BTreeSet;
 use std::fmt;
