@@ -142,7 +142,8 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
             html! { <EditRecord topics={writable()} records={set.clone()} formats={app.formats.of(&set.topic)} /> }
         }
         Dialog::Resend(set) => {
-            html! { <Resend topics={writable()} records={set.clone()} resent={app.resent_of(&set.topic)} {is_paused} /> }
+            let resent = app.resent_of(&set.topic);
+            html! { <Resend topics={writable()} records={set.clone()} {resent} {is_paused} /> }
         }
         Dialog::ExportRecords(set) => html! { <Export records={set.clone()} /> },
         Dialog::ImportRecords { topic } => {

@@ -189,7 +189,8 @@ impl Content {
                     <div class="value-encoding">
                         { self.choice("Value as") }
                         if let Some(schema) = schema {
-                            <button type="button" class="button" onclick={self.on_sample(schema.value_type).reform(drop)}>
+                            <button type="button" class="button"
+                                onclick={self.on_sample(schema.value_type).reform(drop)}>
                                 { "Generate a sample" }
                             </button>
                             <p class="small muted">{ hint(schema.format) }</p>
