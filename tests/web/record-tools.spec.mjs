@@ -203,7 +203,7 @@ test(
     const shipment = '{\n  "order_id": "order_id"\n}';
     await button(page, 'Send a record').click();
     await untilEqual(() => value.inputValue(), '{\n  "city": "city"\n}');
-    await dialog(page).getByLabel('Value as').selectOption('orders-value, version 1 (Shipment)');
+    await dialog(page).getByLabel('Value as').selectOption('Shipment: orders-value, version 1');
     await untilEqual(() => value.inputValue(), shipment);
     await fill(page, { Value: '{"orderId": "a"}' }, 'Send');
     await page.getByRole('cell', { name: '{"order_id":"a"}' }).waitFor();

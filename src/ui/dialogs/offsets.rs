@@ -122,7 +122,8 @@ fn ResetOffsets(props: &ResetProps) -> Html {
             }
             if !group.members.is_empty() {
                 <p class="form-warning">
-                    { format!("The group has {members}. A reset works only without members, so stop them first.") }
+                    { format!("The group has {members}. A reset works only without members, so stop them first. ") }
+                    { "A killed one stays a member until its session expires." }
                 </p>
             }
         </Frame>

@@ -125,7 +125,11 @@ fn key_in_two_partitions<'a>(scene: &Scene<'a>, name: &str, topic: &LiveTopic) -
     let split = topic.split_key.as_ref().filter(|split| is_recent(split.at, INCIDENT_TIME, scene.now))?;
     let [(first_partition, first), (second_partition, second)] = &split.writes;
     let clients = [first, second].into_iter().filter_map(|name| scene.live.client(name));
-    let client = clients.max_by_key(|client| (client.is_of_user, changes::has_own_partitioner(client)))?;
+    // A record from the page or from a test's helper is no reason to change the user's partitioner.
+    if clients.clone().any(|client| !client.is_of_user) {
+        return None;
+    }
+    let client = clients.max_by_key(|client| changes::has_own_partitioner(client))?;
     let cause = if split.has_grown { " The topic got more partitions in between." } else { "" };
     Some(Symptom {
         subject: name.to_owned(),

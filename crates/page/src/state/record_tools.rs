@@ -33,6 +33,7 @@ pub enum RecordChoice {
 /// A record that may be sent again.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Resendable {
+    topic: Rc<str>,
     pub stored_at: PartitionOffset,
     /// Without the headers of its error, and without a partition or a timestamp.
     pub line: RecordLine,
@@ -45,13 +46,15 @@ impl Resendable {
     pub fn new(topic: &str, record: &Record) -> Self {
         let mut line = RecordLine { partition: None, offset: None, timestamp: None, ..to_line(record) };
         line.headers.retain(|(name, _)| !is_error_header(name.as_bytes()));
-        Self { stored_at: (record.partition, record.offset), line, origin: origin(topic, record) }
+        Self { topic: topic.into(), stored_at: (record.partition, record.offset), line, origin: origin(topic, record) }
     }
 
-    /// In its original topic, the record returns to its partition, whichever partitioner has chosen that.
+    /// In its own topic and in its original one, the record returns to its partition. Our partitioner could choose
+    /// another one than that of the user's producer.
     pub fn line_for(&self, topic: &str, partitions: usize) -> RecordLine {
         let original = self.origin.as_ref().filter(|(origin, _)| **origin == *topic).and_then(|(_, index)| *index);
-        RecordLine { partition: original.filter(|index| (0..partitions as i32).contains(index)), ..self.line.clone() }
+        let known = original.or((*self.topic == *topic).then_some(self.stored_at.0));
+        RecordLine { partition: known.filter(|index| (0..partitions as i32).contains(index)), ..self.line.clone() }
     }
 }
 
@@ -208,6 +211,7 @@ mod tests {
         assert_eq!(letter.line_for("jobs", 3).to_json(), format!(r#"{{"partition":2,{rest}"#));
         assert_eq!(letter.line_for("jobs", 2).to_json(), format!("{{{rest}"));
         assert_eq!(letter.line_for("other", 3).to_json(), format!("{{{rest}"));
+        assert_eq!(letter.line_for("failures", 3).to_json(), format!(r#"{{"partition":0,{rest}"#));
         assert_eq!(origin("jobs-dead", &Record::default()), Some(("jobs".into(), None)));
     }
 

@@ -20,7 +20,8 @@ impl JsonSchema {
 fn sample(node: Node<'_>, name: &str, budget: SampleBudget) -> Data {
     let node = node.resolve(&mut 0).unwrap_or(node);
     let Some(budget) = budget.share(node.entries("properties").count()) else { return Data::Json(Value::Null) };
-    if let Some(constant) = node.constants().and_then(<[_]>::first) {
+    let constant = node.constants().and_then(<[_]>::first);
+    if let Some(constant) = constant.or(node.value["examples"].get(0)) {
         return Data::Json(constant.clone());
     }
     let mut branches = ["oneOf", "anyOf", "allOf"].into_iter().flat_map(|keyword| node.list(keyword));
@@ -36,11 +37,22 @@ fn sample(node: Node<'_>, name: &str, budget: SampleBudget) -> Data {
         }
         Some("array") if budget.wants_optional() => Data::List(vec![sample(node.other_items(), name, budget)]),
         Some("array") => Data::List(Vec::new()),
-        Some("string") => Data::Json(name.into()),
+        Some("string") => Data::Json(node.value["format"].as_str().and_then(formatted_text).unwrap_or(name).into()),
         Some("integer" | "number") => Data::Json(minimum.unwrap_or(1.into())),
         Some("boolean") => Data::Json(false.into()),
         _ => Data::Json(Value::Null),
     }
+}
+
+fn formatted_text(format: &str) -> Option<&'static str> {
+    Some(match format {
+        "date-time" => "2026-01-01T12:00:00Z",
+        "date" => "2026-01-01",
+        "email" => "alice@example.com",
+        "uri" => "https://example.com",
+        "uuid" => "3f2a9c1e-07a2-4d45-b8f3-0123456789ab",
+        _ => return None,
+    })
 }
 
 fn requires(node: Node<'_>, name: &str) -> bool {

@@ -223,8 +223,12 @@ impl Content {
         let (own, others): (Vec<_>, Vec<_>) =
             all.iter().filter(is_listed).partition(|it| it.subject == self.source.subject);
         let of_schema = |it: &SchemaChoice| {
-            let kind = it.message_name.as_deref().unwrap_or(it.format.label());
-            (Encoding::Schema(it.value_type), format!("{}, version {} ({kind})", it.subject, it.version))
+            // A closed menu cuts off the end of a label.
+            let label = match &it.message_name {
+                Some(name) => format!("{name}: {}, version {}", it.subject, it.version),
+                None => format!("{}, version {} ({})", it.subject, it.version, it.format.label()),
+            };
+            (Encoding::Schema(it.value_type), label)
         };
         let plain = Encoding::PLAIN.map(|(encoding, label)| (encoding, label.to_owned()));
         let choices: Vec<_> = plain.into_iter().chain(own.into_iter().rev().chain(others).map(of_schema)).collect();
@@ -292,6 +296,6 @@ fn hint(format: SchemaFormat) -> &'static str {
             r#"Sent in Avro's binary form. A union names its type, as in {"string": "a"}, and a decimal is "1.50"."#
         }
         SchemaFormat::Protobuf => "Sent in Protobuf's binary form. Bytes are in base64, and a timestamp is an object.",
-        SchemaFormat::Json => "Sent as JSON after the schema id. Only types, enums and required fields are checked.",
+        SchemaFormat::Json => "Sent as JSON after the schema id. Check patterns and limits yourself, also in a sample.",
     }
 }
