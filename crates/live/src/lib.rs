@@ -90,7 +90,7 @@ impl Live {
         false
     }
 
-    /// The responses to the held requests that need wait no longer, with the numbers of those requests.
+    /// Returns the number and the response of each held request whose commits have completed or timed out.
     pub fn release(&mut self, world: &mut World) -> Vec<(u32, HttpResponse)> {
         let mut responses = Vec::new();
         if !self.held.is_empty() {

@@ -1,4 +1,4 @@
-//! What the names of real topics and clients say. Kafka does not record what belongs together, so this relies on the
+//! Finds related topics and clients by their names. Kafka does not record these relations, so this relies on the
 //! conventions of Spring, Kafka Streams and Kafka Connect.
 
 /// What a topic is for, if it belongs to another topic.

@@ -41,10 +41,10 @@ pub struct FrameProps {
     /// What the submit button calls, instead of sending a command.
     #[prop_or_default]
     pub onconfirm: Option<Callback<()>>,
-    /// What the submit button calls, if the dialog has its own work to do and stays open.
+    /// The submit button calls this to start a background task. The dialog stays open.
     #[prop_or_default]
     pub onstart: Option<Callback<Form>>,
-    /// Closing the dialog stops that work.
+    /// That task is running, so the close button says Stop.
     #[prop_or_default]
     pub is_working: bool,
     /// The names of the [`Input`]s that a challenge or an incident does not let the learner change.

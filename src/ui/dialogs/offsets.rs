@@ -49,7 +49,7 @@ struct Choice {
     topic: Rc<str>,
     partition: String,
     position: String,
-    /// It wins over `position`.
+    /// If this is filled in, `position` is ignored.
     offset: String,
     time: String,
 }
@@ -147,7 +147,7 @@ fn initial_choice(props: &ResetProps, preset: Option<(Rc<str>, i64)>) -> Choice 
     }
 }
 
-/// As the action `reset-offsets` resolves it.
+/// Clamps an offset to the log, as the action `reset-offsets` does.
 fn resolve(partition: &Partition, offset: i64) -> i64 {
     if offset == -1 { partition.high_watermark } else { offset.min(partition.high_watermark).max(partition.log_start) }
 }
@@ -156,7 +156,7 @@ fn on_edit<E: TargetCast>(choice: &UseStateHandle<Choice>, set: fn(&mut Choice, 
     let choice = choice.clone();
     Callback::from(move |event: E| {
         let mut next = Choice::clone(&choice);
-        // A select has the same property.
+        // The cast also works for a select, because only `value` is read.
         set(&mut next, event.target_unchecked_into::<HtmlInputElement>().value());
         choice.set(next);
     })
@@ -240,7 +240,7 @@ fn preview(partitions: &[&Rc<Partition>], committed: &Offsets, targets: &Offsets
 #[derive(Clone, PartialEq)]
 struct Search {
     topic: Rc<str>,
-    /// Without it, each partition skips one record. The inner `None` is a text that is no time.
+    /// `None` skips one record in each partition. `Some(None)` means that the typed time is invalid.
     time: Option<Option<i64>>,
     /// Where the group is in each chosen partition.
     current: Offsets,

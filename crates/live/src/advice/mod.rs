@@ -246,8 +246,9 @@ fn is_still_stuck(world: &World, finding: &Finding) -> bool {
     let group = ledger(world).live().and_then(|live| live.group(id));
     let log = ledger(world).partition(&record.topic, record.partition);
     let has_record = log.is_some_and(|log| (log.start_offset..log.high_watermark).contains(&record.offset));
-    let is_ahead = group.is_some_and(|group| group.committed(&record.topic, record.partition) <= Some(record.offset));
-    !finding.is_resolved && has_record && is_ahead
+    let committed = group.map(|group| group.committed(&record.topic, record.partition));
+    let is_uncommitted = committed.is_some_and(|committed| committed <= Some(record.offset));
+    !finding.is_resolved && has_record && is_uncommitted
 }
 
 /// Such as `14 s`.

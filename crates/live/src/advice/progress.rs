@@ -46,7 +46,7 @@ const LAG_PERIODS: u32 = 4;
 const LAG_PERIOD: Duration = Duration::from_secs(30);
 const MIN_LAG_GROWTH: i64 = 20;
 
-/// What the checks remember of each group.
+/// The commit history of each group, by its id.
 #[derive(Default)]
 pub(super) struct Progress(BTreeMap<Arc<str>, GroupProgress>);
 

@@ -9,7 +9,7 @@ use shore_engine::{Engine, actions};
 
 use super::record::send_records;
 
-/// What fits into one request of the console producer, with room for the headers of a record and of its batch.
+/// The console producer's `max.request.size` is 1 MiB. The rest is for the framing of the record and its batch.
 const MAX_RECORD_BYTES: usize = 1_048_000;
 const HEADER_OVERHEAD_BYTES: usize = 6;
 

@@ -147,7 +147,7 @@ pub struct Finding {
     pub lesson: (Rc<str>, Rc<str>),
     /// The record at which a group is stuck.
     pub record: Option<RecordAddress>,
-    /// What the page says in place of the group's state, such as `stuck`.
+    /// The label that replaces the group's state on the page, such as `stuck`.
     pub group_state: Option<Rc<str>>,
 }
 

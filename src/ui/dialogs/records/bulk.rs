@@ -20,7 +20,7 @@ use crate::ui::browser;
 use crate::ui::dialogs::frame::{Form, Frame};
 use crate::ui::elements::{name_option, on_toggle};
 
-/// The page draws its progress after each so many lines of a file.
+/// The number of lines that an import checks between two updates of its progress bar.
 const LINES_PER_STEP: usize = 5_000;
 
 #[derive(PartialEq, Properties)]

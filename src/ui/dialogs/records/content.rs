@@ -14,7 +14,7 @@ use yew::prelude::*;
 use crate::ui::context::use_ui;
 use crate::ui::worker_link::WorkerLink;
 
-/// What a field starts from.
+/// The initial content of a field, and the schemas that it can use.
 #[derive(Clone, PartialEq)]
 pub struct Source {
     /// `key` or `value`.
@@ -24,7 +24,7 @@ pub struct Source {
     pub format: Format,
     /// The subject that would belong to this part of the topic's records.
     pub subject: String,
-    /// `None` until they are known.
+    /// `None` until the cluster has listed the schemas.
     pub schemas: Option<Rc<[SchemaChoice]>>,
 }
 
@@ -136,7 +136,7 @@ impl Content {
         self.draft.encoding
     }
 
-    /// `None` while the content is invalid, or not checked yet. The inner `None` is null, which an empty key is.
+    /// `None` while the content is invalid, or not checked yet. The inner `None` is null, as for an empty key.
     pub fn bytes(&self) -> Option<Option<Vec<u8>>> {
         match &self.source.given {
             Some(Some(bytes)) if !self.draft.is_edited => Some(Some(bytes.to_vec())),
@@ -252,7 +252,7 @@ impl Content {
             let needs_number = is_value && text.is_empty() && matches!(encoding, Encoding::Int | Encoding::Long);
             let text = if needs_number { "0".into() } else { text };
             draft.set(Draft { encoding: *encoding, text, is_edited: true });
-            // What the visitor has typed stays.
+            // A sample replaces only an empty field or an earlier sample.
             if let Some(sample) = sample.as_ref().filter(|_| draft.text.is_empty() || is_sample) {
                 sample.emit(());
             }
@@ -283,7 +283,7 @@ impl Content {
     fn on_input(&self) -> Callback<InputEvent> {
         let draft = self.draft.clone();
         Callback::from(move |event: InputEvent| {
-            // A text area has the same property.
+            // The cast also works for a text area, because only `value` is read.
             let text = event.target_unchecked_into::<HtmlInputElement>().value().into();
             draft.set(Draft { encoding: draft.encoding, text, is_edited: true });
         })

@@ -29,7 +29,7 @@ const STEP_BYTES: usize = 256 << 10;
 enum Phase {
     #[default]
     Idle,
-    /// What is being done, and how much of it.
+    /// The label of the activity, the completed units and the total.
     Working(&'static str, usize, usize),
     Failed(String),
 }

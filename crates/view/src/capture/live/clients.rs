@@ -69,7 +69,7 @@ fn with_cards(
     clients
 }
 
-/// Puts the producers together that one Java program seems to have numbered.
+/// Groups the Java producers whose ids share a prefix, and that have the same host and principal.
 fn pools(producers: Vec<&live::LiveClient>) -> Vec<Vec<&live::LiveClient>> {
     let mut pools: Vec<Vec<&live::LiveClient>> = Vec::new();
     for client in producers {
@@ -98,7 +98,7 @@ fn pool_card(pool: &[&live::LiveClient], now: Instant) -> Producer {
     for other in others {
         sum.absorb(other);
     }
-    // What follows the id tells the name from that of the same id on another host.
+    // Clients with the same id have a suffix in their names, such as the host. The pool keeps it, to stay unique.
     sum.name = format!("{prefix}*{}", first.name.strip_prefix(&*first.id).unwrap_or_default()).into();
     sum.id = prefix.into();
     let mut card = producer(&sum, now);
