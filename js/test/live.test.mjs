@@ -220,6 +220,12 @@ const failOn = (value) => (message) => assert.notEqual(`${message.value}`, value
 const SERVICES = [
   { name: 'a correct consumer' },
   { name: 'a handler that fails', handle: failOn('30'), expected: ['billing is stuck at offset 30 of orders-0'] },
+  {
+    name: 'a handler that fails in a backlog',
+    backlog: 300,
+    handle: (message) => assert.notEqual(message.offset, '30'),
+    expected: ['billing is stuck at offset 30 of orders-0'],
+  },
   { name: 'no commits', run: { autoCommit: false }, expected: ['billing reads, but does not commit'] },
   {
     name: 'a slow handler',

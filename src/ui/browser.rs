@@ -102,6 +102,11 @@ pub async fn copy_to_clipboard(text: &str) -> bool {
     !clipboard.is_undefined() && JsFuture::from(clipboard.write_text(text)).await.is_ok()
 }
 
+/// Tells the visitor the result of [`copy_to_clipboard`].
+pub fn copy_status(is_copied: bool) -> &'static str {
+    if is_copied { "Copied" } else { "Clipboard access was denied. Select the text and copy it." }
+}
+
 /// The bytes that this site uses, its quota, and whether the browser keeps the data when disk space is low.
 pub async fn storage_estimate() -> Option<(u64, u64, bool)> {
     let storage = window().navigator().storage();

@@ -1,5 +1,6 @@
 //! The context through which components change the page's state and talk to the worker.
 
+use std::cell::Cell;
 use std::rc::Rc;
 
 use shore_page::protocol::Command;
@@ -93,10 +94,8 @@ impl Ui {
     pub fn copy(&self, text: String) {
         let ui = self.clone();
         wasm_bindgen_futures::spawn_local(async move {
-            match browser::copy_to_clipboard(&text).await {
-                true => ui.notify("Copied", false),
-                false => ui.notify("Clipboard access was denied. Select the text and copy it.", true),
-            }
+            let is_copied = browser::copy_to_clipboard(&text).await;
+            ui.notify(browser::copy_status(is_copied), !is_copied);
         });
     }
 
@@ -177,4 +176,33 @@ pub fn use_query<T: PartialEq + 'static>(query: Query, dependency: T) {
     use_effect_with((query, dependency), move |(query, _)| {
         ui.link.query(query.clone());
     });
+}
+
+/// Loads something from the worker for each new `input`. `None` until the result for the current one has arrived.
+#[hook]
+pub fn use_loaded<I, T, F>(input: Option<I>, load: F) -> Option<T>
+where
+    I: Clone + PartialEq + 'static,
+    T: Clone + 'static,
+    F: AsyncFnOnce(&WorkerLink, I) -> T + 'static,
+{
+    let link = use_ui().link;
+    let loaded = use_state(|| None);
+    let setter = loaded.setter();
+    use_effect_with(input.clone(), move |input| {
+        // A slow result must not replace that of a later input.
+        let is_current = Rc::new(Cell::new(true));
+        if let Some(input) = input.clone() {
+            let is_current = is_current.clone();
+            wasm_bindgen_futures::spawn_local(async move {
+                let result = load(&link, input.clone()).await;
+                if is_current.get() {
+                    setter.set(Some((input, result)));
+                }
+            });
+        }
+        move || is_current.set(false)
+    });
+    let (loaded_input, result) = loaded.as_ref()?;
+    (Some(loaded_input) == input.as_ref()).then(|| result.clone())
 }

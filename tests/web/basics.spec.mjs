@@ -103,7 +103,7 @@ test('the Sandbox runs, fits all screens, takes a new topic, and is reset', asyn
 
   await test.step('a topic is created, used and deleted', async () => {
     await addTopic(page, 'payments', 2);
-    await sendTo(page, 'payments', { Partition: '1', Key: '<b>bold</b>', Value: 'paid\u202e!', Headers: 'trace: 42' });
+    await sendTo(page, 'payments', { Partition: '1', Key: '<b>bold</b>', Value: 'paid\u202e!' }, { trace: '42' });
     await batches(page, 'payments-1').click();
     const record = panel(page).getByRole('listitem').first();
     await record.waitFor();

@@ -34,7 +34,6 @@ import {
   untilEqual,
   waitForClock,
   waitForDialogClose,
-  waitForDialogError,
   waitForNewRecords,
   waitUntilCaughtUp,
 } from './page.mjs';
@@ -144,7 +143,7 @@ test('a compacted log has the same number of records everywhere', { tag: '@long'
   await until(async () => (await page.getByRole('button', { name: /^Record \d+ of partition 0$/ }).count()) === count);
 });
 
-test('a record is sent from the stage, and a malformed header is refused', { tag: '@long' }, async ({ page }) => {
+test('a record is sent from the stage', { tag: '@long' }, async ({ page }) => {
   await page.goto(EMPTY_CLUSTER);
   const form = page.getByRole('form', { name: 'Your record' });
   await form.getByLabel('Key').fill('alice');
@@ -156,9 +155,6 @@ test('a record is sent from the stage, and a malformed header is refused', { tag
       .waitFor();
   }
   await form.getByText('hash % 1 = 0').waitFor();
-  await chooseInAdd(page, 'Record');
-  await fill(page, { Headers: 'trace 42' }, 'Send');
-  await waitForDialogError(page, 'has no colon');
 });
 
 test('metrics show an outage, also in the past and as CSV', async ({ page }) => {

@@ -253,9 +253,15 @@ export async function addConsumer(page, fields, choices = {}) {
 }
 
 /** Fills in the dialog that the topic's panel opens to send a record. */
-export async function sendTo(page, name, fields) {
+export async function sendTo(page, name, fields, headers = {}) {
   await showTopic(page, name);
   await panel(page).getByRole('button', { name: 'Send a record' }).click();
+  for (const [index, [header, value]] of Object.entries(headers).entries()) {
+    await dialog(page).getByRole('button', { name: 'Add a header' }).click();
+    const field = (part) => dialog(page).getByLabel(`Header ${index + 1}: ${part}`);
+    await field('name').fill(header);
+    await field('value').fill(value);
+  }
   await fill(page, fields, 'Send');
   await waitForDialogClose(page);
 }

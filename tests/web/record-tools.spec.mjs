@@ -139,6 +139,8 @@ test('a record is sent with the schema of its topic, and a format is kept', LONG
   await untilEqual(() => value.inputValue(), '{\n  "quantity": 1\n}');
   await value.fill('{"quantity": "two"}');
   await waitForDialogError(page, 'Order.quantity must be an int');
+  await dialog(page).getByRole('row', { name: 'quantity int' }).waitFor();
+  await button(dialog(page), 'Add a header').click();
   await takePicture(page, 'send-with-schema');
   await assertAccessible(page, 'the dialog that sends a record');
   await dialog(page).getByLabel('Value as').selectOption('Text');
@@ -149,6 +151,11 @@ test('a record is sent with the schema of its topic, and a format is kept', LONG
   await page.getByRole('cell', { name: '{"quantity":2}' }).click();
   await button(panel(page), 'Edit and send').click();
   await untilEqual(() => value.inputValue(), '{\n  "quantity": 2\n}');
+  const key = dialog(page).getByRole('textbox', { name: 'Key', exact: true });
+  for (const encoding of ['Integer, 8 bytes', 'Text', 'Integer, 4 bytes', 'Hex']) {
+    await dialog(page).getByLabel('Key as').selectOption(encoding);
+  }
+  await untilEqual(() => key.inputValue(), '00 00 00 00 00 00 01 02');
   await page.keyboard.press('Escape');
 
   await panel(page).getByLabel('Read keys as').selectOption('Integer');
@@ -182,6 +189,10 @@ test('offsets are reset to a time, or past one record, as the preview says', LON
   await untilEqual(committed, ['1', '1', '0']);
 
   await button(panel(page), 'Reset offsets').click();
+  await dialog(page).getByLabel('Continue with').selectOption('the next new record');
+  for (const offset of ['2', '']) await dialog(page).getByLabel('Or with offset').fill(offset);
+  await untilEqual(() => column(dialog(page), 3), ['0', '0', '0']);
+  assert.equal(await dialog(page).locator('[name=position] :checked').innerText(), 'the first record');
   await dialog(page).getByLabel('Partition').selectOption('1');
   await dialog(page).getByLabel('Continue with').selectOption('the second record (skip one)');
   await untilEqual(() => column(dialog(page), 3), ['2']);

@@ -216,7 +216,7 @@ pub const LONG_RUN: &[Part] = &[
     },
     Part {
         name: "advice",
-        about: "Correct services in six libraries get no advice, and a Spring service with four faults gets four findings",
+        about: "Correct services in six libraries get no advice, and faulty ones get their findings",
         needs: &[setup::node, setup::python, setup::java, setup::go],
         run: || native::script("tests/clients/advice.mjs")?.go(),
     },

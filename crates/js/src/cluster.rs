@@ -351,7 +351,7 @@ impl Cluster {
             let Some(output) = self.state.borrow_mut().poll() else { break };
             self.deliver(output);
         }
-        let released = self.state.borrow_mut().release_requests();
+        let released = self.state.borrow_mut().observe();
         for (number, response) in released {
             self.deliver(Output::Http { number, response });
         }
@@ -518,15 +518,14 @@ impl State {
         }
     }
 
-    fn release_requests(&mut self) -> Vec<(u32, HttpResponse)> {
-        let running = self.live.as_mut().zip(self.host.as_mut());
-        running.map(|(live, host)| live.release(host.world())).unwrap_or_default()
+    /// Returns the responses to the requests that no longer wait.
+    fn observe(&mut self) -> Vec<(u32, HttpResponse)> {
+        let Some((live, host)) = self.live.as_mut().zip(self.host.as_mut()) else { return Vec::new() };
+        live.observe(host.world());
+        live.release(host.world())
     }
 
     fn prepare_sleep(&mut self) -> Option<Duration> {
-        if let Some((live, host)) = self.live.as_mut().zip(self.host.as_mut()) {
-            live.observe(host.world());
-        }
         let has_clients = !self.connections.is_empty();
         self.host.as_mut()?.prepare_sleep(has_clients)
     }

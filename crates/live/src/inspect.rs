@@ -56,8 +56,11 @@ pub struct HeldRequest {
 type Commit = (Arc<str>, WallTime);
 
 impl HeldRequest {
-    /// `None` if no transaction is committing.
+    /// `None` if no transaction is committing, or if the request also reads open transactions.
     pub fn new(world: &World, number: u32, path: &str) -> Option<Self> {
+        if path.split(['?', '&']).any(|parameter| parameter == "uncommitted=true") {
+            return None;
+        }
         let commits = pending_commits(world);
         let deadline = world.now() + MAX_WAIT;
         (!commits.is_empty()).then(|| Self { number, path: path.to_owned(), commits, deadline })

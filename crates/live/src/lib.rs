@@ -91,12 +91,9 @@ impl Live {
     }
 
     /// Returns the number and the response of each held request whose commits have completed or timed out.
+    /// Call it after [`Self::observe`], because a lag counts the markers that the ledger has seen.
     pub fn release(&mut self, world: &mut World) -> Vec<(u32, HttpResponse)> {
         let mut responses = Vec::new();
-        if !self.held.is_empty() {
-            // The lag counts the markers of the commits.
-            self.observe(world);
-        }
         for request in std::mem::take(&mut self.held) {
             match request.response(world) {
                 Some(response) => responses.push((request.number, response)),

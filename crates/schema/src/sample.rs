@@ -23,6 +23,15 @@ impl Schema {
         })
     }
 
+    /// The name of each top-level field, and its type in a few words.
+    pub fn field_types(&self, message: usize) -> Vec<(String, String)> {
+        match &self.parsed {
+            Parsed::Avro(avro) => avro.field_types(),
+            Parsed::Json(json) => json.field_types(),
+            Parsed::Protobuf(protobuf) => protobuf.field_types(message),
+        }
+    }
+
     /// The bytes that follow the schema id, as a text for [`Self::encode_text`].
     pub fn decode_text(&self, payload: &[u8]) -> Result<String, DataError> {
         match &self.parsed {
@@ -51,6 +60,16 @@ impl Schema {
         };
         payload.map_err(DataError)
     }
+}
+
+/// Joins the values or the types that a field can have.
+pub(crate) fn alternatives(choices: impl Iterator<Item = impl ToString>) -> String {
+    const MAX_LISTED: usize = 8;
+    let mut listed: Vec<String> = choices.take(MAX_LISTED + 1).map(|choice| choice.to_string()).collect();
+    if let Some(excess) = listed.get_mut(MAX_LISTED) {
+        *excess = "others".to_owned();
+    }
+    listed.join(" or ")
 }
 
 fn indent(data: &Data) -> String {

@@ -406,6 +406,25 @@ fn a_sample_fits_its_schema_and_an_edited_value_is_checked() {
 }
 
 #[test]
+fn the_fields_of_a_schema_have_readable_types() {
+    let avro = r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"long"},
+        {"name":"state","type":{"type":"enum","name":"State","symbols":["NEW","PAID"]}},
+        {"name":"next","type":["null","Order"]},{"name":"tags","type":{"type":"array","items":"string"}}]}"#;
+    let json = r#"{"properties":{"id":{"type":["null","integer"]},"state":{"enum":[1,2,3,4,5,6,7,8,9,10]}}}"#;
+    let protobuf = r#"syntax = "proto3"; message Order { repeated int64 ids = 1; map<string, Order> parts = 2; }"#;
+    for (format, text, expected) in [
+        (Format::Avro, avro, "id: long, state: NEW or PAID, next: null or Order, tags: array of string"),
+        (Format::Avro, r#""string""#, ""),
+        (Format::Json, json, "id: null or integer, state: 1 or 2 or 3 or 4 or 5 or 6 or 7 or 8 or others"),
+        (Format::Protobuf, protobuf, "ids: array of int64, parts: map of Order"),
+    ] {
+        let fields = Schema::parse(format, text, &[]).unwrap().field_types(0);
+        let fields: Vec<_> = fields.iter().map(|(name, kind)| format!("{name}: {kind}")).collect();
+        assert_eq!(fields.join(", "), expected);
+    }
+}
+
+#[test]
 fn a_decimal_is_edited_as_a_number() {
     let text = r#"{"type":"record","name":"Payment","namespace":"shop","fields":[
         {"name":"amount","type":["null",{"type":"bytes","logicalType":"decimal","precision":5,"scale":2}]},

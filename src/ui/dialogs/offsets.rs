@@ -1,16 +1,13 @@
 //! The dialog that resets the offsets of a group, with a preview.
 
-use std::cell::Cell;
 use std::rc::Rc;
 
 use shore_base::Collect;
 use shore_sim::{Action, AdminAction};
 use shore_view::message::{
-    BatchState, Direction, Group, Offsets, Partition, Query, RecordAddress, RecordFilter, RecordPage, RecordQuery,
-    Screen, SeekTarget, Topic,
+    BatchState, Group, Offsets, Partition, Query, RecordAddress, RecordQuery, Screen, SeekTarget, Topic,
 };
 use shore_view::text;
-use wasm_bindgen_futures::spawn_local;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
 
@@ -18,7 +15,7 @@ use super::frame::{Frame, OnSubmit};
 use super::records::TopicField;
 use super::use_preset;
 use crate::ui::browser;
-use crate::ui::context::use_ui;
+use crate::ui::context::use_loaded;
 use crate::ui::elements::table_head;
 use crate::ui::worker_link::WorkerLink;
 
@@ -87,7 +84,7 @@ fn ResetOffsets(props: &ResetProps) -> Html {
         let time = (choice.position == TIME).then(|| browser::parse_time(&choice.time));
         Search { topic: topic.name.clone(), time, current: partitions.iter().map(current).collect_map() }
     });
-    let found = use_search(search);
+    let found = use_loaded(search, find_offsets);
     let targets = match offset {
         Some(offset) => Some(Ok(partitions.iter().map(|it| (it.index, resolve(it, offset))).collect_map())),
         None => found,
@@ -133,7 +130,9 @@ fn ResetOffsets(props: &ResetProps) -> Html {
 fn initial_choice(props: &ResetProps, preset: Option<(Rc<str>, i64)>) -> Choice {
     const FIVE_MINUTES: i64 = 300_000;
     let time = text::timestamp(props.now_millis - FIVE_MINUTES).split('.').next().unwrap_or_default().to_owned();
-    let default = Choice { position: FIRST.to_owned(), time, ..Choice::default() };
+    // The offered topics change when the group's last member leaves, but the choice must not.
+    let topic = props.topics.first().map(|topic| topic.name.clone()).unwrap_or_default();
+    let default = Choice { topic, position: FIRST.to_owned(), time, ..Choice::default() };
     match (&props.skipped, preset) {
         (Some(RecordAddress { topic, partition, offset }), _) => Choice {
             topic: topic.clone(),
@@ -172,7 +171,8 @@ fn partition_field(choice: &UseStateHandle<Choice>, topic: &Topic) -> Html {
     let options = [(String::new(), "all".to_owned())].into_iter().chain(each);
     html! {
         <label class="field"><span>{ "Partition" }</span>
-            <select name="partition" onchange={on_edit(choice, |choice, value| choice.partition = value)}>
+            <select key={&*topic.name} name="partition"
+                onchange={on_edit(choice, |choice, value| choice.partition = value)}>
                 { for options.map(|(value, label)| option(value, label, &choice.partition)) }
             </select>
         </label>
@@ -183,6 +183,11 @@ fn position_fields(choice: &UseStateHandle<Choice>) -> Html {
     let choose_position = on_edit(choice, |choice, value| {
         choice.position = value;
         choice.offset.clear();
+    });
+    let type_offset = on_edit(choice, |choice, value| {
+        choice.offset = value;
+        // When the offset is deleted again, the browser selects the first option, whatever was selected before.
+        choice.position = FIRST.to_owned();
     });
     let has_offset = !choice.offset.is_empty();
     let position = if has_offset { "" } else { &choice.position };
@@ -202,7 +207,7 @@ fn position_fields(choice: &UseStateHandle<Choice>) -> Html {
             } else {
                 <label class="field"><span>{ "Or with offset" }</span>
                     <input type="number" name="offset" min="0" placeholder="none" value={choice.offset.clone()}
-                        oninput={on_edit(choice, |choice, value| choice.offset = value)} />
+                        oninput={type_offset} />
                 </label>
             }
         </div>
@@ -246,53 +251,22 @@ struct Search {
     current: Offsets,
 }
 
-/// `None` until the result of this search has arrived.
-#[hook]
-fn use_search(search: Option<Search>) -> Option<Result<Offsets, String>> {
-    let link = use_ui().link;
-    let result = use_state_eq(|| None);
-    let setter = result.setter();
-    use_effect_with(search.clone(), move |search| {
-        let is_current = Rc::new(Cell::new(true));
-        if let Some(search) = search.clone() {
-            let is_current = is_current.clone();
-            spawn_local(async move {
-                let found = find_offsets(&link, &search).await;
-                if is_current.get() {
-                    setter.set(Some((search, found)));
-                }
-            });
-        }
-        move || is_current.set(false)
-    });
-    (*result).clone().filter(|(done, _)| Some(done) == search.as_ref()).map(|(_, found)| found)
-}
-
-async fn find_offsets(link: &WorkerLink, search: &Search) -> Result<Offsets, String> {
+async fn find_offsets(link: &WorkerLink, search: Search) -> Result<Offsets, String> {
+    let read = async |partition, from, limit| {
+        let query = RecordQuery { partition, limit, ..RecordQuery::after(search.topic.clone(), from) };
+        link.ask_for_records(Query::Records(query)).await
+    };
     let mut offsets = search.current.clone();
     if let Some(time) = search.time {
         let millis = time.ok_or("Write the time as in 2026-01-01 12:30.")?;
-        let mut found = read(link, &search.topic, None, SeekTarget::Time(millis), 0).await?.from;
+        let mut found = read(None, SeekTarget::Time(millis), 0).await?.from;
         found.retain(|partition, _| offsets.contains_key(partition));
         return Ok(found);
     }
     for (partition, offset) in &mut offsets {
-        let page =
-            read(link, &search.topic, Some(*partition), SeekTarget::Offset(*offset), MAX_SKIPPED_OFFSETS).await?;
+        let page = read(Some(*partition), SeekTarget::Offset(*offset), MAX_SKIPPED_OFFSETS).await?;
         let next = page.records.iter().find(|record| !record.is_marker() && record.state != BatchState::Aborted);
         *offset = next.map_or(*offset, |record| record.offset + 1);
     }
     Ok(offsets)
-}
-
-async fn read(
-    link: &WorkerLink,
-    topic: &Rc<str>,
-    partition: Option<i32>,
-    from: SeekTarget,
-    limit: usize,
-) -> Result<RecordPage, String> {
-    let filter = RecordFilter::default();
-    let query = RecordQuery { topic: topic.clone(), partition, from, direction: Direction::Newer, limit, filter };
-    link.ask_for_records(Query::Records(query)).await
 }

@@ -126,11 +126,7 @@ pub fn CopyButton(props: &CopyButtonProps) -> Html {
             let text = text.clone();
             wasm_bindgen_futures::spawn_local(async move {
                 let is_copied = browser::copy_to_clipboard(&text).await;
-                status.set(if is_copied {
-                    "Copied"
-                } else {
-                    "Clipboard access was denied. Select the text and copy it."
-                });
+                status.set(browser::copy_status(is_copied));
             });
         })
     };

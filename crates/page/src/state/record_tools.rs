@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+use bytes::Bytes;
 use shore_sim::RecordLine;
 use shore_view::message::dead_letter::{DeadLetter, is_error_header};
 use shore_view::message::format::Format;
@@ -171,28 +172,33 @@ fn parse_hex(text: &str) -> Option<Vec<u8>> {
     digits.chunks(2).map(|pair| Some((pair[0] * 16 + pair.get(1)?) as u8)).collect()
 }
 
-/// The headers of a record as lines of `name: value`.
-pub fn headers_text(record: &RecordLine) -> String {
-    (0..record.headers.len()).map(|index| header_line(record, index)).collect::<Vec<_>>().join("\n")
+/// A header while the visitor edits it.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct HeaderDraft {
+    pub name: String,
+    pub value: String,
+    /// The texts above have escapes for what cannot be typed. So a text that is unchanged stands for these bytes.
+    original: Option<Header>,
 }
 
-/// Sets the headers of `record` from such lines. A line that is unchanged keeps the bytes that it has in `original`.
-pub fn parse_headers(text: &str, original: &RecordLine, record: &mut RecordLine) -> Result<(), String> {
-    for line in text.lines().filter(|line| !line.trim().is_empty()) {
-        let unchanged = (0..original.headers.len()).find(|index| header_line(original, *index) == line);
-        record.headers.push(match (unchanged, line.split_once(':')) {
-            (Some(index), _) => original.headers[index].clone(),
-            (None, Some((name, value))) => (name.trim().to_owned(), Some(value.trim().to_owned().into())),
-            (None, None) => return Err(format!("The header \"{line}\" has no colon. Write it as name: value.")),
-        });
+type Header = (String, Option<Bytes>);
+
+impl HeaderDraft {
+    pub fn new(header: &Header) -> Self {
+        let escape = |bytes: &[u8]| text::escape(bytes, usize::MAX);
+        let value = header.1.as_deref().map_or("(null)".to_owned(), escape);
+        Self { name: escape(header.0.as_bytes()), value, original: Some(header.clone()) }
     }
-    Ok(())
-}
 
-fn header_line(record: &RecordLine, index: usize) -> String {
-    let (name, value) = &record.headers[index];
-    let escape = |bytes: &[u8]| text::escape(bytes, usize::MAX);
-    format!("{}: {}", escape(name.as_bytes()), value.as_deref().map_or("(null)".to_owned(), escape))
+    /// `None` for a row that was added and left empty.
+    pub fn to_header(&self) -> Option<Header> {
+        let typed = (self.name.clone(), Some(self.value.clone().into()));
+        let Some(original) = &self.original else { return (*self != Self::default()).then_some(typed) };
+        let initial = Self::new(original);
+        let name = if self.name == initial.name { original.0.clone() } else { typed.0 };
+        let value = if self.value == initial.value { original.1.clone() } else { typed.1 };
+        Some((name, value))
+    }
 }
 
 #[cfg(test)]
@@ -234,10 +240,13 @@ mod tests {
     fn an_unchanged_header_keeps_its_bytes() {
         let original = RecordLine::parse(r#"{"value":"","headers":[["a",{"base64":"AP8="}],["b",null],["c"," x"]]}"#);
         let original = original.unwrap();
-        let mut edited = RecordLine::default();
-        parse_headers(&(headers_text(&original) + "\nd: new"), &original, &mut edited).unwrap();
-        assert_eq!(edited.headers[..3], original.headers);
-        assert_eq!(edited.headers[3], ("d".to_owned(), Some("new".into())));
+        let mut drafts: Vec<_> = original.headers.iter().map(HeaderDraft::new).collect();
+        drafts.push(HeaderDraft { name: "d".into(), ..drafts[0].clone() });
+        drafts.push(HeaderDraft { value: "new".into(), ..drafts[1].clone() });
+        drafts.push(HeaderDraft::default());
+        let edited: Vec<_> = drafts.iter().filter_map(HeaderDraft::to_header).collect();
+        assert_eq!(edited[..3], original.headers);
+        assert_eq!(edited[3..], [("d".into(), original.headers[0].1.clone()), ("b".into(), Some("new".into()))]);
     }
 
     #[test]

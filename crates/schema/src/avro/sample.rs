@@ -5,13 +5,30 @@ use apache_avro::schema::ResolvedSchema;
 
 use super::{Avro, definition, type_name};
 use crate::Data;
-use crate::sample::SampleBudget;
+use crate::sample::{SampleBudget, alternatives};
 
 impl Avro {
     pub(crate) fn sample(&self) -> Data {
         let mut data = sample(self.root(), "text", &self.names(), SampleBudget::FULL);
         self.logical_types().complete_sample(&mut data);
         data
+    }
+
+    pub(crate) fn field_types(&self) -> Vec<(String, String)> {
+        let names = self.names();
+        let Schema::Record(record) = definition(self.root(), &names) else { return Vec::new() };
+        record.fields.iter().map(|field| (field.name.clone(), describe(definition(&field.schema, &names)))).collect()
+    }
+}
+
+fn describe(schema: &Schema) -> String {
+    match schema {
+        Schema::Enum(known) => alternatives(known.symbols.iter()),
+        // A value names its branch in this way.
+        Schema::Union(union) => alternatives(union.variants().iter().map(type_name)),
+        Schema::Array(array) => format!("array of {}", describe(&array.items)),
+        Schema::Map(map) => format!("map of {}", describe(&map.types)),
+        _ => type_name(schema),
     }
 }
 

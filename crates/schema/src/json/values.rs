@@ -3,9 +3,9 @@
 
 use serde_json::Value;
 
-use super::{JsonSchema, Node, type_of};
+use super::{JsonSchema, Node, as_list, type_of};
 use crate::Data;
-use crate::sample::SampleBudget;
+use crate::sample::{SampleBudget, alternatives};
 
 impl JsonSchema {
     pub(crate) fn sample(&self) -> Data {
@@ -14,6 +14,20 @@ impl JsonSchema {
 
     pub(crate) fn check_value(&self, value: &Value) -> Result<(), String> {
         check(self.root(), value, "the value")
+    }
+
+    pub(crate) fn field_types(&self) -> Vec<(String, String)> {
+        let root = self.root().resolve(&mut 0).unwrap_or(self.root());
+        root.entries("properties").map(|(name, node)| (name.to_owned(), describe(node))).collect()
+    }
+}
+
+fn describe(node: Node<'_>) -> String {
+    let node = node.resolve(&mut 0).unwrap_or(node);
+    match (node.constants(), &node.value["type"]) {
+        (Some(constants), _) => alternatives(constants.iter()),
+        (None, Value::Null) => "see the schema".to_owned(),
+        (None, declared) => alternatives(as_list(declared).iter().filter_map(Value::as_str)),
     }
 }
 

@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 use super::Protobuf;
 use super::fields::convert_scalar;
 use crate::Data;
-use crate::sample::SampleBudget;
+use crate::sample::{SampleBudget, alternatives};
 
 impl Protobuf {
     /// Each message type with its message indexes, in the order of the file.
@@ -47,6 +47,21 @@ impl Protobuf {
         let types = self.message_types();
         types.get(message).map_or(Data::Fields(Vec::new()), |(it, _)| sample_message(it, SampleBudget::FULL))
     }
+
+    pub(crate) fn field_types(&self, message: usize) -> Vec<(String, String)> {
+        let Some((descriptor, _)) = self.message_types().into_iter().nth(message) else { return Vec::new() };
+        descriptor.fields().map(|field| (field.name().to_owned(), field_type(&field))).collect()
+    }
+}
+
+fn field_type(field: &FieldDescriptor) -> String {
+    let kind = match field.kind() {
+        Kind::Message(entry) if field.is_map() => format!("map of {}", field_type(&entry.map_entry_value_field())),
+        Kind::Message(inner) => inner.name().to_owned(),
+        Kind::Enum(known) => alternatives(known.values().map(|value| value.name().to_owned())),
+        scalar => format!("{scalar:?}"),
+    };
+    if field.is_list() { format!("array of {kind}") } else { kind }
 }
 
 /// Their count and then each one, in the zigzag encoding. A single zero stands for the first message of the file.

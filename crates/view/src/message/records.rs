@@ -23,6 +23,13 @@ pub struct RecordQuery {
     pub filter: RecordFilter,
 }
 
+impl RecordQuery {
+    /// Reads all partitions without a filter. Its limit is 0, which yields only the offsets of the position.
+    pub fn after(topic: Rc<str>, from: SeekTarget) -> Self {
+        Self { topic, partition: None, from, direction: Direction::Newer, limit: 0, filter: RecordFilter::default() }
+    }
+}
+
 /// Which side of a position a query reads.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Direction {

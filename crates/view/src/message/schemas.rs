@@ -147,6 +147,8 @@ pub struct SchemaChoice {
     pub subject: String,
     pub version: i32,
     pub format: SchemaFormat,
+    /// The name and the type of each top-level field.
+    pub fields: Vec<(String, String)>,
 }
 
 /// What to do with a schema. Bytes begin with the schema id, and texts are JSON.

@@ -1,6 +1,5 @@
 //! The field for a key or a value, with the choice of its encoding.
 
-use std::cell::Cell;
 use std::rc::Rc;
 
 use shore_page::state::record_tools::Encoding;
@@ -11,7 +10,8 @@ use wasm_bindgen_futures::spawn_local;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
-use crate::ui::context::use_ui;
+use crate::ui::context::{use_loaded, use_ui};
+use crate::ui::elements::table_head;
 use crate::ui::worker_link::WorkerLink;
 
 /// The initial content of a field, and the schemas that it can use.
@@ -34,6 +34,8 @@ struct Draft {
     text: Rc<str>,
     /// The visitor has typed, or has chosen the encoding.
     is_edited: bool,
+    /// The draft before the visitor chose other encodings. Each choice converts it, so that going back loses nothing.
+    before_choice: Option<Rc<Self>>,
 }
 
 type Encoded = Result<Vec<u8>, String>;
@@ -53,15 +55,16 @@ pub fn use_content(source: Source) -> Content {
     let draft = use_state_eq(|| {
         let bytes = original.as_deref().unwrap_or_default();
         let (encoding, text) = Encoding::for_editing(bytes, source.format, source.part == "value");
-        Draft { encoding, text: text.into(), is_edited: false }
+        Draft { encoding, text: text.into(), ..Draft::default() }
     });
     // Until the visitor edits, the field follows the schema of the original, or that of the topic.
     let first = (!draft.is_edited).then(|| first_conversion(&source));
     let setter = draft.setter();
     let is_given = source.given.is_some();
-    use_conversion(first.clone().flatten(), move |schema, text| {
-        if let Ok(text) = text {
-            setter.set(Draft { is_edited: false, ..schema_draft(schema, &text) });
+    let converted = use_loaded(first.clone().flatten(), convert);
+    use_effect_with(converted, move |converted| {
+        if let Some((schema, Ok(text))) = converted {
+            setter.set(Draft { is_edited: false, ..schema_draft(*schema, text) });
         }
     });
     let setter = draft.setter();
@@ -71,16 +74,11 @@ pub fn use_content(source: Source) -> Content {
         }
     });
 
-    let converted = use_state_eq(|| None::<(Draft, Encoded)>);
     let conversion = match draft.encoding {
         Encoding::Schema(schema) => Some((schema, Conversion::Encode { text: draft.text.clone(), original })),
         _ => None,
     };
-    let setter = converted.setter();
-    let current = Draft::clone(&draft);
-    use_conversion(conversion, move |_, bytes| setter.set(Some((current, bytes))));
-    let is_current = |other: &Draft| other.encoding == draft.encoding && other.text == draft.text;
-    let of_schema = converted.as_ref().filter(|(other, _)| is_current(other)).map(|(_, bytes)| bytes.clone());
+    let of_schema = use_loaded(conversion, convert).map(|(_, bytes)| bytes);
     let encoded = draft.encoding.encode(&draft.text).or(of_schema);
     Content { source, draft, encoded, link }
 }
@@ -96,29 +94,30 @@ fn first_conversion(source: &Source) -> Option<(SchemaType, Conversion)> {
 }
 
 fn schema_draft(schema: SchemaType, text: &[u8]) -> Draft {
-    Draft { encoding: Encoding::Schema(schema), text: String::from_utf8_lossy(text).into(), is_edited: true }
+    Draft::edited(Encoding::Schema(schema), String::from_utf8_lossy(text).into())
 }
 
-/// Calls `done` with the result, unless the conversion has changed meanwhile.
-#[hook]
-fn use_conversion(conversion: Option<(SchemaType, Conversion)>, done: impl FnOnce(SchemaType, Encoded) + 'static) {
-    let link = use_ui().link;
-    use_effect_with(conversion, move |conversion| {
-        let is_current = Rc::new(Cell::new(true));
-        if let Some((schema, conversion)) = conversion.clone() {
-            let is_current = is_current.clone();
-            spawn_local(async move {
-                let (schema, result) = convert(&link, schema, conversion).await;
-                if is_current.get() {
-                    done(schema, result);
-                }
-            });
+impl Draft {
+    fn edited(encoding: Encoding, text: Rc<str>) -> Self {
+        Self { encoding, text, is_edited: true, before_choice: None }
+    }
+
+    fn with_encoding(&self, encoding: Encoding, is_value: bool) -> Self {
+        let before = self.before_choice.as_deref().unwrap_or(self);
+        if encoding == before.encoding {
+            return before.clone();
         }
-        move || is_current.set(false)
-    });
+        // Stored bytes and hex are converted. A typed `258` stays, and becomes an integer.
+        let shows_bytes = !before.is_edited || [encoding, before.encoding].contains(&Encoding::Hex);
+        let bytes = before.encoding.encode(&before.text).and_then(Result::ok).filter(|_| shows_bytes);
+        let text = bytes.and_then(|bytes| encoding.decode(&bytes)).map_or(before.text.clone(), Into::into);
+        let needs_number = is_value && text.is_empty() && matches!(encoding, Encoding::Int | Encoding::Long);
+        let text = if needs_number { "0".into() } else { text };
+        Self { before_choice: Some(Rc::new(before.clone())), ..Self::edited(encoding, text) }
+    }
 }
 
-async fn convert(link: &WorkerLink, schema: SchemaType, conversion: Conversion) -> (SchemaType, Encoded) {
+async fn convert(link: &WorkerLink, (schema, conversion): (SchemaType, Conversion)) -> (SchemaType, Encoded) {
     match link.ask(Query::Convert { schema, conversion }).await {
         Ok(Details::Converted(schema, result)) => (schema, result),
         _ => (schema, Err("the cluster has not converted it".to_owned())),
@@ -173,11 +172,9 @@ impl Content {
         }
     }
 
-    pub fn value_field(&self, has_formats: bool, disabled: bool) -> Html {
+    pub fn value_field(&self, disabled: bool) -> Html {
         const COLUMNS: usize = 64;
         let rows = self.draft.text.lines().map(|line| line.len() / COLUMNS + 1).sum::<usize>().clamp(3, 12).to_string();
-        let schemas = self.source.schemas.iter().flat_map(|schemas| schemas.iter());
-        let schema = schemas.into_iter().find(|schema| self.draft.encoding == Encoding::Schema(schema.value_type));
         html! {
             <>
                 <label class="field"><span>{ "Value" }</span>
@@ -185,19 +182,25 @@ impl Content {
                         oninput={self.on_input()} />
                 </label>
                 if !disabled { { self.error("value") } }
-                if has_formats && !disabled {
-                    <div class="value-encoding">
-                        { self.choice("Value as") }
-                        if let Some(schema) = schema {
-                            <button type="button" class="button"
-                                onclick={self.on_sample(schema.value_type).reform(drop)}>
-                                { "Generate a sample" }
-                            </button>
-                            <p class="small muted">{ hint(schema.format) }</p>
-                        }
-                    </div>
-                }
             </>
+        }
+    }
+
+    /// The choice of the value's encoding, and what the chosen schema expects.
+    pub fn value_format(&self) -> Html {
+        let schemas = self.source.schemas.as_deref().unwrap_or_default();
+        let schema = schemas.iter().find(|schema| self.draft.encoding == Encoding::Schema(schema.value_type));
+        html! {
+            <div class="value-format">
+                { self.choice("Value as") }
+                if let Some(schema) = schema {
+                    { field_table(&schema.fields) }
+                    <p class="small muted">{ hint(schema.format) }</p>
+                    <button type="button" class="button" onclick={self.on_sample(schema.value_type).reform(drop)}>
+                        { "Generate a sample" }
+                    </button>
+                }
+            </div>
         }
     }
 
@@ -245,13 +248,7 @@ impl Content {
         let onchange = move |event: Event| {
             let index = event.target_unchecked_into::<HtmlSelectElement>().selected_index();
             let Some((encoding, sample)) = samples.get(index as usize) else { return };
-            // Stored bytes and hex are converted. A typed `258` stays, and becomes an integer.
-            let shows_bytes = !draft.is_edited || [*encoding, draft.encoding].contains(&Encoding::Hex);
-            let bytes = draft.encoding.encode(&draft.text).and_then(Result::ok).filter(|_| shows_bytes);
-            let text = bytes.and_then(|bytes| encoding.decode(&bytes)).map_or(draft.text.clone(), Into::into);
-            let needs_number = is_value && text.is_empty() && matches!(encoding, Encoding::Int | Encoding::Long);
-            let text = if needs_number { "0".into() } else { text };
-            draft.set(Draft { encoding: *encoding, text, is_edited: true });
+            draft.set(draft.with_encoding(*encoding, is_value));
             // A sample replaces only an empty field or an earlier sample.
             if let Some(sample) = sample.as_ref().filter(|_| draft.text.is_empty() || is_sample) {
                 sample.emit(());
@@ -273,7 +270,7 @@ impl Content {
             let link = link.clone();
             let draft = draft.clone();
             spawn_local(async move {
-                if let (_, Ok(text)) = convert(&link, schema, Conversion::Sample).await {
+                if let (_, Ok(text)) = convert(&link, (schema, Conversion::Sample)).await {
                     draft.set(schema_draft(schema, &text));
                 }
             });
@@ -285,8 +282,22 @@ impl Content {
         Callback::from(move |event: InputEvent| {
             // The cast also works for a text area, because only `value` is read.
             let text = event.target_unchecked_into::<HtmlInputElement>().value().into();
-            draft.set(Draft { encoding: draft.encoding, text, is_edited: true });
+            draft.set(Draft::edited(draft.encoding, text));
         })
+    }
+}
+
+fn field_table(fields: &[(String, String)]) -> Html {
+    let row = |(name, kind): &(String, String)| html! { <tr><td><code>{ name }</code></td><td>{ kind }</td></tr> };
+    html! {
+        if !fields.is_empty() {
+            <div class="schema-fields" tabindex="0" role="region" aria-label="Fields of the schema">
+                <table class="table">
+                    { table_head(&["Field", "Type"]) }
+                    <tbody>{ for fields.iter().map(row) }</tbody>
+                </table>
+            </div>
+        }
     }
 }
 

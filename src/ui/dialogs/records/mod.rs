@@ -2,6 +2,7 @@
 
 mod bulk;
 mod content;
+mod headers;
 mod send;
 mod transfer;
 

@@ -3,17 +3,17 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use shore_page::state::record_tools::{self, Encoding, Formats, RecordSet, Resendable};
+use shore_page::state::record_tools::{Encoding, Formats, HeaderDraft, RecordSet, Resendable};
 use shore_sim::{Action, RecordLine, RecordSpec, RecordsAction};
 use shore_view::message::{Details, Query, SchemaChoice, Topic};
-use wasm_bindgen_futures::spawn_local;
 use yew::prelude::*;
 
 use super::TopicField;
 use super::content::{Content, Source, use_content};
+use super::headers::header_rows;
 use super::transfer::{use_resendable, use_transfer};
-use crate::ui::context::use_ui;
-use crate::ui::dialogs::frame::{Form, Frame, Input, OnSubmit, expert_settings};
+use crate::ui::context::{use_loaded, use_ui};
+use crate::ui::dialogs::frame::{Form, Frame, Input, OnSubmit};
 use crate::ui::dialogs::use_preset;
 use crate::ui::elements::on_toggle;
 
@@ -57,23 +57,20 @@ pub fn SendRecord(props: &SendProps) -> Html {
     let value = use_content(source(|record| record.value.as_deref(), "value", props.formats.value));
     let is_tombstone = use_state(|| given.as_ref().is_some_and(|record| record.value.is_none()));
     let given = given.unwrap_or_default();
-    let header_error = use_state_eq(|| None::<String>);
+    let headers = use_state(|| given.headers.iter().map(HeaderDraft::new).collect::<Vec<_>>());
 
     let value_bytes = if *is_tombstone { Some(None) } else { value.bytes() };
     let contents = key.bytes().zip(value_bytes);
     let is_ready = contents.is_some() && schemas.is_some();
     let is_plain = [&key, &value].iter().all(|content| content.encoding() == Encoding::Text);
     let onsubmit = {
-        let header_error = header_error.setter();
-        let given = given.clone();
+        let headers = headers.clone();
         OnSubmit::from(move |form: Form| {
             let (key, value) = contents.clone()?;
             let mut record = RecordLine { partition: form.text("partition").parse().ok(), ..RecordLine::default() };
             record.key = key.map(Into::into);
             record.value = value.map(Into::into);
-            let parsed = record_tools::parse_headers(&form.text("headers"), &given, &mut record);
-            header_error.set(parsed.clone().err());
-            parsed.ok()?;
+            record.headers = headers.iter().filter_map(HeaderDraft::to_header).collect();
             let topic = form.text("topic");
             let plain = to_plain(&topic, &record).filter(|_| is_plain);
             Some(plain.map_or_else(|| Action::Records(RecordsAction::send(&topic, [&record])), Action::Send).into())
@@ -85,40 +82,40 @@ pub fn SendRecord(props: &SendProps) -> Html {
     };
     let lacks_schema = |content: &Content| content.ignored_subject().map(str::to_owned);
     let ignored = lacks_schema(&value).filter(|_| !*is_tombstone).or(lacks_schema(&key));
-    let has_formats = !ui.guide.is_limited || schemas.as_ref().is_some_and(|schemas| !schemas.is_empty());
+    let has_schemas = schemas.as_ref().is_some_and(|schemas| !schemas.is_empty());
+    let has_formats = !ui.guide.is_limited || has_schemas;
     let title = if props.original.is_some() { "Edit and send" } else { "Send a record" };
     let action = if ignored.is_some() { "Send anyway" } else { "Send" };
     let partition = given.partition.map(|partition| partition.to_string()).unwrap_or_default();
     html! {
         <Frame {title} {action} {onsubmit} {is_ready} wide={has_formats}>
-            <div class="pair">
-                <TopicField topics={names} selected={(*selected).clone()} {onchange} />
-                <label class="field"><span>{ "Partition" }</span>
-                    <Input key={&*topic} kind="number" name="partition" min="0"
-                        max={partitions.saturating_sub(1).to_string()} placeholder="automatic" value={partition} />
-                </label>
+            <div class={classes!("send-record", has_schemas.then_some("with-schemas"))}>
+                <div>
+                    <div class="pair">
+                        <TopicField topics={names} selected={(*selected).clone()} {onchange} />
+                        <label class="field"><span>{ "Partition" }</span>
+                            <Input key={&*topic} kind="number" name="partition" min="0" value={partition}
+                                max={partitions.saturating_sub(1).to_string()} placeholder="automatic" />
+                        </label>
+                    </div>
+                    { key.key_field(has_formats) }
+                    { value.value_field(*is_tombstone) }
+                    if let Some(subject) = ignored {
+                        <p class="form-warning" role="status">
+                            { format!("This record does not use the subject {subject}, so its consumers may fail.") }
+                        </p>
+                    }
+                </div>
+                if has_formats && !*is_tombstone { { value.value_format() } }
+                <div>
+                    <label class="group small">
+                        <input type="checkbox" name="tombstone" checked={*is_tombstone}
+                            onchange={on_toggle(&is_tombstone)} />
+                        { "No value (tombstone)" }
+                    </label>
+                    { header_rows(&headers) }
+                </div>
             </div>
-            { key.key_field(has_formats) }
-            { value.value_field(has_formats, *is_tombstone) }
-            if let Some(subject) = ignored {
-                <p class="form-warning" role="status">
-                    { format!("This record does not use the subject {subject}, so its consumers may fail.") }
-                </p>
-            }
-            <label class="group small">
-                <input type="checkbox" name="tombstone" checked={*is_tombstone} onchange={on_toggle(&is_tombstone)} />
-                { "No value (tombstone)" }
-            </label>
-            { expert_settings(!given.headers.is_empty(), html! {
-                <label class="field"><span>{ "Headers" }</span>
-                    <textarea name="headers" rows="2" placeholder="trace-id: 42"
-                        defaultvalue={record_tools::headers_text(&given)} />
-                    <small>{ "One per line: name, colon, value" }</small>
-                </label>
-            }) }
-            if let Some(error) = &*header_error {
-                <p class="form-error" role="alert">{ error }</p>
-            }
         </Frame>
     }
 }
@@ -136,19 +133,10 @@ fn to_plain(topic: &str, record: &RecordLine) -> Option<RecordSpec> {
 /// `None` until the cluster has listed them.
 #[hook]
 fn use_schemas() -> Option<Rc<[SchemaChoice]>> {
-    let link = use_ui().link;
-    let schemas = use_state_eq(|| None);
-    let setter = schemas.setter();
-    use_effect_with((), move |()| {
-        spawn_local(async move {
-            let choices = match link.ask(Query::SchemaChoices).await {
-                Ok(Details::SchemaChoices(choices)) => choices,
-                _ => Vec::new(),
-            };
-            setter.set(Some(choices.into()));
-        });
-    });
-    (*schemas).clone()
+    use_loaded(Some(()), async |link, ()| match link.ask(Query::SchemaChoices).await {
+        Ok(Details::SchemaChoices(choices)) => choices.into(),
+        _ => Rc::default(),
+    })
 }
 
 #[derive(PartialEq, Properties)]

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use shore_page::state::Msg;
 use shore_page::state::record_tools::{PartitionOffset, RecordChoice, RecordSet, Resendable};
 use shore_sim::{Action, ClockAction, RecordLine, RecordsAction};
-use shore_view::message::{Direction, Query, Record, RecordFilter, RecordPage, RecordQuery, SeekTarget};
+use shore_view::message::{Query, Record, RecordFilter, RecordPage, RecordQuery, SeekTarget};
 use shore_view::text;
 use wasm_bindgen_futures::spawn_local;
 use yew::prelude::*;
@@ -200,9 +200,8 @@ impl Transfer {
         from: SeekTarget,
         filter: &RecordFilter,
     ) -> Result<RecordPage, String> {
-        let topic = topic.clone();
         let filter = filter.clone();
-        let query = RecordQuery { topic, partition, from, direction: Direction::Newer, limit: QUERY_RECORDS, filter };
+        let query = RecordQuery { partition, limit: QUERY_RECORDS, filter, ..RecordQuery::after(topic.clone(), from) };
         self.ui.link.ask_for_records(Query::WholeRecords(query)).await
     }
 

@@ -35,7 +35,7 @@ pub fn add_to_screen(screen: &mut Screen, ledger: &Ledger, live: &LiveLedger, no
     let has_own_card =
         |client: &live::LiveClient| streams_instance(&client.id).is_none_or(|it| !instances.iter().any(|id| id == it));
     let producers = with_cards(live, now, |client| client.producing.acks.is_some() && has_own_card(client));
-    screen.producers = pools(producers).iter().map(|pool| Rc::new(pool_card(pool, now))).collect();
+    screen.producers = pools(producers).iter().map(|pool| Rc::new(producer(pool, now))).collect();
     let is_member = |client: &live::LiveClient| {
         let mut members = screen.groups.iter().flat_map(|group| &group.members);
         members.any(|member| member.live.as_ref().map(|it| &it.id).or(member.actor.as_ref()) == Some(&client.id))
@@ -91,44 +91,27 @@ fn shared_prefix(client: &live::LiveClient) -> Option<&str> {
     streams_instance(&client.id).or_else(|| pool_prefix(&client.id)).filter(|_| is_java)
 }
 
-fn pool_card(pool: &[&live::LiveClient], now: Instant) -> Producer {
-    let [first, others @ ..] = pool else { return Producer::default() };
-    let Some(prefix) = shared_prefix(first).filter(|_| !others.is_empty()) else { return producer(first, now) };
-    let mut sum = live::LiveClient::clone(first);
-    for other in others {
+/// One client that stands for all of a pool.
+fn pool_sum(pool: &[&live::LiveClient]) -> live::LiveClient {
+    let first = pool[0];
+    let mut sum = first.clone();
+    for other in &pool[1..] {
         sum.absorb(other);
     }
+    let prefix = shared_prefix(first).unwrap_or_default();
     // Clients with the same id have a suffix in their names, such as the host. The pool keeps it, to stay unique.
     sum.name = format!("{prefix}*{}", first.name.strip_prefix(&*first.id).unwrap_or_default()).into();
     sum.id = prefix.into();
-    let mut card = producer(&sum, now);
-    if let Some(live) = card.live.as_mut().map(Rc::make_mut) {
-        let each = |text: fn(&live::LiveClient) -> &'static str| {
-            pool.iter().map(|client| text(client)).collect_set().into_iter().collect::<Vec<_>>().join(", ")
-        };
-        let acks = each(|client| acks_text(client.producing.acks.unwrap_or_default()));
-        let idempotence = each(|client| match client.producing.producer_id {
-            Some(_) if client.producing.is_transactional => "On with transactions",
-            Some(_) => "On",
-            None => "Off",
-        });
-        let compression = each(|client| client.producing.codec.map_or("not reported", |codec| codec.name()));
-        for (label, value) in
-            facts([("acks", acks.clone()), ("Idempotence", idempotence), ("Compression", compression)])
-        {
-            if let Some(row) = live.behaviour.iter_mut().find(|row| row.0 == label) {
-                row.1 = value;
-            }
-        }
-        live.pool = pool.iter().map(|client| shown(&client.name)).collect();
-        live.identity[0] = ("Client ids".into(), live.pool.join(", ").into());
-        live.figures.push(("Pool".into(), text::count(pool.len(), "producer").into()));
-        card.acks = Some(acks.into());
-    }
-    card
+    sum
 }
 
-fn producer(client: &live::LiveClient, now: Instant) -> Producer {
+/// The card of one producer, or of several that form a pool.
+fn producer(pool: &[&live::LiveClient], now: Instant) -> Producer {
+    let sum = (pool.len() > 1).then(|| pool_sum(pool));
+    let client = sum.as_ref().unwrap_or(pool[0]);
+    let each_value = |setting: fn(&live::Producing) -> &'static str| {
+        Vec::from_iter(pool.iter().map(|client| setting(&client.producing)).collect_set()).join(", ")
+    };
     let producing = &client.producing;
     let records = producing.topics.values().sum::<u64>() as i64;
     let busiest = producing.topics.iter().max_by_key(|(_, records)| **records);
@@ -142,24 +125,33 @@ fn producer(client: &live::LiveClient, now: Instant) -> Producer {
             format!("{records}, {}", text::size(activity.bytes / batches))
         }
     };
-    let acks = acks_text(producing.acks.unwrap_or_default());
-    let idempotence = match producing.producer_id {
-        Some(id) if producing.is_transactional => format!("On, with transactions, producer id {id}"),
-        Some(id) => format!("On, producer id {id}"),
-        None => "Off".to_owned(),
-    };
+    let acks = each_value(|producing| acks_text(producing.acks.unwrap_or_default()));
+    let mut idempotence = each_value(|producing| match producing.producer_id {
+        Some(_) if producing.is_transactional => "On, with transactions",
+        Some(_) => "On",
+        None => "Off",
+    });
+    if let Some(id) = producing.producer_id.filter(|_| sum.is_none()) {
+        idempotence += &format!(", producer id {id}");
+    }
     let bytes_per_second = text::size(client.rate(now, |activity| activity.bytes) as u64);
     let topics: Vec<&str> = producing.topics.keys().map(|topic| &**topic).take(20).collect();
     let behaviour = facts([
         ("Topics", topics.join(", ")),
         ("Records since start", text::format_number(records)),
-        ("acks", acks.to_owned()),
+        ("acks", acks.clone()),
         ("Idempotence", idempotence),
-        ("Compression", producing.codec.map_or("not reported", |codec| codec.name()).to_owned()),
+        ("Compression", each_value(|producing| producing.codec.map_or("not reported", |codec| codec.name()))),
         ("Average batch", batch.clone()),
         ("Rate", format!("{}, {bytes_per_second}/s", text::records_per_second(rate))),
     ]);
     let figures = facts([("Rate", text::records_per_second(rate)), ("Batch", batch)]);
+    let mut live = LiveClient { figures, behaviour, ..details(client, now) };
+    if sum.is_some() {
+        live.pool = pool.iter().map(|client| shown(&client.name)).collect();
+        live.identity[0] = ("Client ids".into(), live.pool.join(", ").into());
+        live.figures.push(("Pool".into(), text::count(pool.len(), "producer").into()));
+    }
     Producer {
         name: shown(&client.name),
         topic: busiest.map_or("", |(topic, _)| topic).into(),
@@ -169,7 +161,7 @@ fn producer(client: &live::LiveClient, now: Instant) -> Producer {
         acks: Some(acks.into()),
         counts: counts(client, records),
         access: access(client),
-        live: Some(Rc::new(LiveClient { figures, behaviour, ..details(client, now) })),
+        live: Some(Rc::new(live)),
         ..Producer::default()
     }
 }

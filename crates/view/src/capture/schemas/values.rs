@@ -16,7 +16,8 @@ pub fn choices(world: &World, nodes: &Nodes, recovered: &mut RecoveredLogs) -> V
     let decoder = &nodes.schemas.decoder;
     let mut choices = Vec::new();
     for version in decoder.catalog().active_versions() {
-        let names = decoder.schema(version.id).map(|schema| schema.message_names()).unwrap_or_default();
+        let schema = decoder.schema(version.id);
+        let names = schema.as_ref().map(|schema| schema.message_names()).unwrap_or_default();
         let has_several = names.len() > 1;
         let used = has_several.then(|| newest_message_name(version, world, nodes, recovered)).flatten();
         let default = names.iter().position(|name| Some(name) == used.as_ref()).unwrap_or(0);
@@ -27,6 +28,7 @@ pub fn choices(world: &World, nodes: &Nodes, recovered: &mut RecoveredLogs) -> V
             subject: version.subject.clone(),
             version: version.version,
             format: version.schema_type,
+            fields: schema.as_ref().map(|schema| schema.field_types(message)).unwrap_or_default(),
         }));
     }
     choices

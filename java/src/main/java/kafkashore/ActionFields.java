@@ -12,7 +12,8 @@ final class ActionFields {
         var line = new StringBuilder(action);
         for (var field : values.entrySet()) {
             if (field.getValue() != null) {
-                line.append(' ').append(field.getKey()).append('=').append(quote(field.getValue().toString()));
+                line.append(' ').append(quote(field.getKey()));
+                line.append('=').append(quote(field.getValue().toString()));
             }
         }
         return line.toString();

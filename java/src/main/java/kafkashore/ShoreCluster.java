@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
@@ -93,6 +94,9 @@ public final class ShoreCluster implements AutoCloseable {
 
     /** If {@code partition} is null, the key selects it, as in Kafka's producer. */
     public void send(String topic, Integer partition, String key, String value, Map<String, String> headers) {
+        if (headers.values().stream().anyMatch(Objects::isNull)) {
+            throw new IllegalArgumentException("A header has no value. Use a KafkaProducer for such a record.");
+        }
         var fields = new ActionFields();
         fields.put("topic", topic);
         fields.put("partition", partition);

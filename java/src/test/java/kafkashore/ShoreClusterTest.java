@@ -44,11 +44,11 @@ class ShoreClusterTest {
     @NullSource
     @ValueSource(strings = {"", "a b", "say \"hi\"\r\n", "C:\\new", "größe=1"})
     void sendKeepsAnyText(String text) {
-        shore.send("t", 0, text, text, Map.of("trace", "7 8"));
+        shore.send("t", 0, text, text, Map.of("trace id=", "7 8"));
         StoredRecord record = shore.records("t").get(0);
         assertEquals(text, record.key());
         assertEquals(text, record.value());
-        assertEquals("7 8", record.header("trace"));
+        assertEquals("7 8", record.header("trace id="));
     }
 
     @Test
