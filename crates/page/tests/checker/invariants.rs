@@ -119,7 +119,10 @@ fn check_lag(screen: &Screen, group: &Group, truth: &Truth) -> Checked {
     for (name, offset) in committed {
         starts.entry(name.clone()).or_insert(*offset);
     }
-    for topic in group.topics().iter().filter_map(|name| screen.topic(name)).filter(|_| is_real) {
+    // A group without assignments and commits still has the topics that its clients fetch.
+    let fetched = group.live.iter().flat_map(|live| &live.topic_lags).map(|(topic, _)| topic.clone());
+    let topics = group.topics().into_iter().chain(fetched);
+    for topic in topics.filter_map(|name| screen.topic(&name)).filter(|_| is_real) {
         for partition in &topic.partitions {
             starts.entry((topic.name.to_string(), partition.index)).or_insert(0);
         }
