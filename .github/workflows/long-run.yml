@@ -34,6 +34,7 @@ jobs:
           - codecs
           - fuzz
           - clients
+          - followers
           - advice
           - templates
           - guides

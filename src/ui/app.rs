@@ -9,6 +9,7 @@ use shore_lesson::UnexplainedTerms;
 use shore_page::protocol::{FromWorker, ProjectUpdate, Start, ToWorker};
 use shore_page::state::record_tools::TopicFormats;
 use shore_page::state::{App, Filter, FlowState, Msg, Source, Tab, WorkerState};
+use shore_view::message::Pricing;
 use yew::prelude::*;
 
 use super::browser;
@@ -37,6 +38,7 @@ use super::workspace::workspace;
 /// The number of events in one announcement for screen readers.
 const MAX_ANNOUNCED: usize = 3;
 
+const PRICING_KEY: &str = "kafka-shore pricing";
 const FORMATS_KEY: &str = "kafka-shore formats";
 
 /// The part of the cluster that the page shows. Switching views does not affect the cluster.
@@ -78,6 +80,7 @@ pub fn Page(props: &PageProps) -> Html {
             flow: Rc::new(flow),
             notes: Rc::new(notes),
             formats: Rc::new(TopicFormats::parse(&browser::load(FORMATS_KEY).unwrap_or_default())),
+            pricing: browser::load(PRICING_KEY).and_then(|text| Pricing::parse(&text)).unwrap_or_default(),
             is_drawer_closed: props.lesson.is_some(),
             ..App::default()
         })
@@ -124,6 +127,9 @@ pub fn Page(props: &PageProps) -> Html {
     use_comparison(&ui, &state.0, &props.start);
     use_metrics_report(&ui, &state.0);
     use_worker_settings(&ui, &state.0);
+    use_effect_with(state.0.pricing, |pricing| {
+        browser::store(PRICING_KEY, (*pricing != Pricing::default()).then(|| pricing.to_text()).as_deref());
+    });
     use_effect_with(state.0.formats.clone(), |formats| {
         browser::store(FORMATS_KEY, Some(&*formats.to_text()).filter(|text| !text.is_empty()));
     });

@@ -26,7 +26,7 @@ public class Configs {
         "advertised.listeners", "controller.listener.names", "controller.quorum.bootstrap.servers",
         "controller.quorum.voters", "early.start.listeners", "inter.broker.listener.name", "listeners",
         "listener.security.protocol.map", "log.dir", "log.dirs", "metadata.log.dir", "cordoned.log.dirs", "node.id",
-        "broker.id", "process.roles", "security.inter.broker.protocol", "authorizer.class.name",
+        "broker.id", "process.roles", "security.inter.broker.protocol", "authorizer.class.name", "replica.selector.class",
         "remote.log.storage.system.enable");
 
     private static final Pattern NUMBER = Pattern.compile("-?\\d+(\\.\\d+)?");

@@ -145,7 +145,7 @@ export async function joinWithShore(id, controller, { port, data } = {}) {
 }
 
 /** Starts three brokers and three controllers in one process. @returns {Promise<Cluster>} */
-export async function startCluster(configs = {}) {
+export async function startCluster(configs = {}, racks = []) {
   const ports = await Promise.all(NODES.map(freePort));
   const brokers = ports.flatMap((port, at) => ['--broker', `${at + 1}:${port}`]);
   const started = await serve(1, mkdtempSync(join(tmpdir(), 'shore-oracle-')), [
@@ -158,6 +158,11 @@ export async function startCluster(configs = {}) {
     '--actions',
     '-',
   ]);
+  for (const [at, rack] of racks.entries()) {
+    await started.act(`kill-node node=${NODES[at]}`);
+    await started.act(`set-rack node=${NODES[at]} rack=${rack}`);
+    await started.act(`start-node node=${NODES[at]}`);
+  }
   const nodes = ports.map((port, at) => ({ id: at + 1, address: `127.0.0.1:${port}` }));
   return cluster(
     started,
@@ -207,7 +212,7 @@ const combinedNode = (controller) => ({
 });
 
 /** Starts three Apache Kafka brokers, and three controllers in one process. @returns {Promise<Cluster>} */
-export async function startKafkaCluster(version, configs = {}) {
+export async function startKafkaCluster(version, configs = {}, racks = []) {
   const ports = await Promise.all(CONTROLLERS.map(freePort));
   const voters = ports.map((port, at) => `${CONTROLLERS[at]}@127.0.0.1:${port}`).join(',');
   const shared = { ...CLUSTER_CONFIGS, 'controller.quorum.voters': voters, ...configs };
@@ -217,9 +222,10 @@ export async function startKafkaCluster(version, configs = {}) {
     ),
   );
   const brokers = await Promise.all(
-    NODES.map(async (id) =>
-      prepareKafka({ 'node.id': id, 'process.roles': 'broker', ...shared }, { port: await freePort() }),
-    ),
+    NODES.map(async (id, at) => {
+      const rack = racks[at] && { 'broker.rack': racks[at] };
+      return prepareKafka({ 'node.id': id, 'process.roles': 'broker', ...rack, ...shared }, { port: await freePort() });
+    }),
   );
   const all = [...controllers, ...brokers];
   const program = [join(HERE, 'Controllers.java'), CLUSTER_ID, ...all.map((node) => node.file)];

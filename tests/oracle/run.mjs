@@ -38,16 +38,23 @@ const CONCURRENCY = 12;
 const CHEAP_GROUPS_AT_ONCE = 6;
 /** In a cluster, leaders change only as the transcripts demand. */
 const CLUSTER = { ...COMMON, 'auto.leader.rebalance.enable': false };
+const WITH_SELECTOR = {
+  ...CLUSTER,
+  'replica.selector.class': 'org.apache.kafka.common.replica.RackAwareReplicaSelector',
+};
+const RACKS = ['east', 'west', 'west'];
 /** How each side starts the brokers for each `setup` of a transcript. */
 const SHORE = {
   single: () => startShore(COMMON, ['--controller-port', 0]),
   secure: () => startSecureShore(),
   cluster: () => startCluster(CLUSTER),
+  racks: () => startCluster(WITH_SELECTOR, RACKS),
 };
 const KAFKA = {
   single: startKafka,
   secure: (version) => startSecureKafka(version),
   cluster: (version) => startKafkaCluster(version, CLUSTER),
+  racks: (version) => startKafkaCluster(version, WITH_SELECTOR, RACKS),
 };
 
 function load(names) {

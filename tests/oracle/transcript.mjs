@@ -13,7 +13,8 @@ import { matrixUsers } from './permissions.mjs';
 export const REFERENCE = '4.3.1';
 
 /**
- * @returns {{name: string, text: string, alone: boolean, setup: 'single'|'secure'|'cluster', kafkaVersion: string,
+ * @returns {{name: string, text: string, alone: boolean, setup: 'single'|'secure'|'cluster'|'racks',
+ * kafkaVersion: string,
  * steps: Step[]}}
  */
 export function parseTranscript(name, text) {
@@ -22,7 +23,7 @@ export function parseTranscript(name, text) {
     try {
       const [first, ...words] = head.split(/\s+/);
       if (first === 'alone') transcript.alone = true;
-      else if (first === 'cluster' || first === 'secure') transcript.setup = first;
+      else if (['cluster', 'racks', 'secure'].includes(first)) transcript.setup = first;
       else if (first === 'referee') transcript.kafkaVersion = words[0];
       else transcript.steps.push(...steps(first, words, body, skipsMissingFields));
     } catch (error) {

@@ -51,7 +51,7 @@ const DIALOGS = {
   'Add partitions': ofTopic('Add partitions'),
   'Configs of a topic': ofTopic(/configs/i),
   Reassign: ofPartition(/^Reassign/),
-  'Assign racks': inCluster('Assign racks'),
+  'Assign zones': inCluster('Assign zones'),
   'Rolling restart': inCluster('Rolling restart'),
   'Add a connector': (page) => press(page, 'Flow').then(() => chooseInAdd(page, 'Connector')),
 };

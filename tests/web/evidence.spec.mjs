@@ -245,12 +245,12 @@ test('brokers keep their racks after a reload, and a rack can be killed', { tag:
     await show(id);
     await panel(page).getByRole('combobox').selectOption('a');
     await panel(page).getByText('Started', { exact: true }).waitFor();
-    await broker(page.getByRole('region', { name: 'Rack a' }), id).waitFor();
+    await broker(page.getByRole('region', { name: 'Zone a' }), id).waitFor();
   }
   await page.reload();
   await page.getByText('3 of 3 brokers up').waitFor();
   await show(1);
-  await panel(page).getByRole('button', { name: 'Kill rack a' }).click();
+  await panel(page).getByRole('button', { name: 'Kill zone a' }).click();
   await page.getByText('1 of 3 brokers up').waitFor();
 });
 

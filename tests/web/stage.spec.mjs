@@ -23,7 +23,7 @@ import {
   waitForFocus,
 } from './page.mjs';
 
-const rack = (page, name) => page.getByRole('region', { name: `Rack ${name}`, exact: true });
+const rack = (page, name) => page.getByRole('region', { name: `Zone ${name}`, exact: true });
 
 test('the width goes to the selected topic, or else to the active ones', { tag: '@long' }, async ({ page }) => {
   const script = [
@@ -74,10 +74,10 @@ test('racks are assigned in one step, killed and started', { tag: '@long' }, asy
   const script = ['create-topic name=orders partitions=3', 'add-producer topic=orders rate=2 keys=6'];
   await page.goto(sharedRoute(6, script));
   await page.getByText('6 of 6 brokers up').waitFor();
-  await chooseInCluster(page, 'Assign racks');
-  await fill(page, { 'Rack names': 'north, north' }, 'Assign');
+  await chooseInCluster(page, 'Assign zones');
+  await fill(page, { 'Zone names': 'north, north' }, 'Assign');
   await waitForDialogError(page, 'the rack north is listed twice');
-  await fill(page, { 'Rack names': 'north, east, south' }, 'Assign');
+  await fill(page, { 'Zone names': 'north, east, south' }, 'Assign');
   await chooseInCluster(page, 'Spread replicas');
   await page.getByText('spread the replicas when it has ended').waitFor();
   await setSpeed(page, 20);
@@ -87,7 +87,7 @@ test('racks are assigned in one step, killed and started', { tag: '@long' }, asy
   await broker(rack(page, 'north'), 2).getByRole('button', { name: 'Broker 2', exact: true }).press('ArrowDown');
   await waitForFocus(page, 'Broker 3');
 
-  await page.getByRole('button', { name: 'Kill rack south' }).click();
+  await page.getByRole('button', { name: 'Kill zone south' }).click();
   await rack(page, 'south')
     .locator('header')
     .getByText(/^down for/)
@@ -99,10 +99,10 @@ test('racks are assigned in one step, killed and started', { tag: '@long' }, asy
   // A rolling restart stops no broker while others are down.
   await chooseInCluster(page, 'Rolling restart');
   await fill(page, {}, 'Restart');
-  await page.getByText('0 of 6, waiting for broker 5, which is down').waitFor();
+  await page.getByText('0 of 6, waiting for zone south to be repaired').waitFor();
   await page.getByRole('button', { name: 'Cancel' }).click();
   await page.getByText('Rolling restart:').waitFor({ state: 'detached' });
-  await page.getByRole('button', { name: 'Start rack south' }).click();
+  await page.getByRole('button', { name: 'Start zone south' }).click();
   await page.getByText('6 of 6 brokers up').waitFor();
 });
 

@@ -215,6 +215,12 @@ pub const LONG_RUN: &[Part] = &[
         run: || native::script("tests/clients/run.mjs")?.go(),
     },
     Part {
+        name: "followers",
+        about: "The Java client and librdkafka read from a follower in their rack",
+        needs: &[setup::node, setup::python, setup::java],
+        run: || native::script("tests/clients/followers.mjs")?.go(),
+    },
+    Part {
         name: "advice",
         about: "Correct services in six libraries get no advice, and faulty ones get their findings",
         needs: &[setup::node, setup::python, setup::java, setup::go],

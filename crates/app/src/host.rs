@@ -26,6 +26,11 @@ pub trait Host: LogDirectories {
 
     /// `None` in a world without nodes.
     fn cluster_id(&self) -> Option<Uuid>;
+
+    /// The zone in which the application runs.
+    fn zone(&self) -> Option<&str> {
+        None
+    }
 }
 
 /// The current virtual time and wall time.

@@ -119,6 +119,8 @@ pub struct PartitionSnapshot {
     pub position: Option<i64>,
     /// How many offsets are left to read. `None` while the consumer does not know its lag.
     pub lag: Option<i64>,
+    /// The follower from which the consumer fetches. `None` stands for the leader.
+    pub read_replica: Option<i32>,
 }
 
 /// The position and the lag of each partition that is assigned to a consumer.
@@ -128,6 +130,7 @@ pub fn assigned_partitions(consumer: &Consumer) -> Vec<PartitionSnapshot> {
         partition: at.partition,
         position: consumer.position(at),
         lag: consumer.lag(at),
+        read_replica: consumer.read_replica(at),
     };
     consumer.assignment().map(partition).collect()
 }

@@ -38,7 +38,7 @@ pub mod txn;
 pub mod view;
 
 pub use broker::{apis_markdown, served_apis};
-pub use config::STANDARD_AUTHORIZER;
+pub use config::{RACK_AWARE_SELECTOR, SELECTOR_CONFIG, STANDARD_AUTHORIZER};
 pub use config::{
     broker_config_default, broker_config_names, configs_markdown, group_config_default, is_valid_broker_config,
     is_valid_topic_config, topic_config_default, used_broker_configs, used_topic_configs,

@@ -1,6 +1,7 @@
 //! A client's metadata of the cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use shore_base::{Collect, SmallMap};
 use shore_wire::error::ErrorCode;
@@ -56,7 +57,12 @@ pub struct Topic {
     pub error: i16,
     /// Ordered by partition number.
     pub partitions: Vec<Partition>,
+    /// For each partition, the racks of its replicas that are online.
+    pub racks: Vec<Racks>,
 }
+
+/// The names of racks.
+pub type Racks = BTreeSet<Arc<str>>;
 
 /// The leadership of a partition, as far as the client knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,7 +76,12 @@ pub struct Partition {
 impl Cluster {
     /// `None` if the topic is unknown or its metadata has an error.
     pub fn partition_count(&self, topic: &str) -> Option<i32> {
-        self.topics.get(topic).filter(|topic| topic.error == 0).map(|topic| topic.partitions.len() as i32)
+        Some(self.replica_racks(topic)?.len() as i32)
+    }
+
+    /// The racks of each partition. `None` if the topic is unknown or its metadata has an error.
+    pub fn replica_racks(&self, topic: &str) -> Option<&[Racks]> {
+        self.topics.get(topic).filter(|topic| topic.error == 0).map(|topic| &*topic.racks)
     }
 
     /// The error of a topic that no amount of waiting makes usable.
@@ -101,12 +112,14 @@ impl Cluster {
     pub(crate) fn update(&mut self, response: MetadataResponse) -> bool {
         self.cluster_id = response.cluster_id.map(|id| id.into_string());
         self.controller = response.controller_id;
+        let rack = |broker: &MetadataResponseBroker| Some((broker.node_id, broker.rack.as_ref()?.as_str().into()));
+        let racks = response.brokers.iter().filter_map(rack).collect_small_map();
         let broker = |broker: MetadataResponseBroker| (broker.node_id, (broker.host.into_string(), broker.port as u16));
         self.brokers = response.brokers.into_iter().map(broker).collect_small_map();
         let mut is_complete = true;
         for topic in response.topics {
             if let Some(name) = topic.name.clone() {
-                is_complete &= self.topics.entry(name.into_string()).or_default().update(topic);
+                is_complete &= self.topics.entry(name.into_string()).or_default().update(topic, &racks);
             }
         }
         is_complete
@@ -125,7 +138,7 @@ impl Cluster {
 
 impl Topic {
     /// Merges a metadata response. Returns whether the topic has no error and all its partitions have a leader.
-    fn update(&mut self, response: MetadataResponseTopic) -> bool {
+    fn update(&mut self, response: MetadataResponseTopic, broker_racks: &SmallMap<i32, Arc<str>>) -> bool {
         self.error = response.error_code;
         if self.error != 0 {
             // After a temporary error, keep the last known leader.
@@ -138,9 +151,11 @@ impl Topic {
         self.id = response.topic_id;
         let no_leader = Partition { leader: -1, leader_epoch: -1 };
         let old = core::mem::replace(&mut self.partitions, vec![no_leader; response.partitions.len()]);
+        self.racks = vec![Racks::new(); response.partitions.len()];
         for partition in response.partitions {
             let index = partition.partition_index as usize;
             let Some(slot) = self.partitions.get_mut(index) else { continue };
+            self.racks[index].extend(partition.replica_nodes.iter().filter_map(|id| broker_racks.get(id)).cloned());
             let leader = partition.leader_id;
             let leader_epoch = partition.leader_epoch;
             // A broker with old metadata must not overwrite a newer leader.

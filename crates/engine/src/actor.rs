@@ -50,6 +50,8 @@ pub(crate) struct RunningApp {
     pub is_stopping: bool,
     /// The application acts for the host's user, so it needs no login and no ACLs.
     pub acts_for_host: bool,
+    /// It runs beside the cluster, and not on the user's machine.
+    pub has_zone: bool,
     /// The last problem that was logged.
     pub last_problem: String,
     pub successor: Option<Arc<dyn AnyAction>>,
@@ -211,6 +213,7 @@ impl Body {
             client_actors: SmallMap::new(),
             is_stopping: false,
             acts_for_host: false,
+            has_zone: false,
             last_problem: String::new(),
             successor: None,
             process,

@@ -23,6 +23,7 @@ mod snapshot;
 pub mod testing;
 mod trace;
 mod world;
+mod zones;
 
 pub use actor::{Actor, ActorId, Process};
 pub use catalogue::{AnyAction, Catalogue};
@@ -34,3 +35,4 @@ pub use program::ProgramEvent;
 pub use rules::{HOST_CLIENT_ID, RuleState};
 pub use snapshot::{NodeSnapshot, NodeState};
 pub use world::{ApplicationFailure, ClientConnection, Engine, HostFiles, WorldOutput};
+pub use zones::{Zone, ZoneSnapshot};

@@ -16,6 +16,7 @@ use crate::actor::ActorId;
 use crate::event::{Direction, EventId};
 use crate::queue::{Pending, Queue};
 use crate::rules::Interception;
+use crate::zones::Zones;
 
 /// One end of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -123,6 +124,7 @@ pub(crate) struct Links {
     /// The latency and jitter of the links that override the default.
     latencies: SmallMap<Route, (Duration, Duration)>,
     cuts: BTreeSet<Route>,
+    pub zones: Zones,
     /// Messages sent over a cut link, in order. They are delivered when the link is healed.
     held: SmallMap<Route, Vec<HeldMessage>>,
     /// The number of responses until a connection breaks: 1 is the next response. By client and node, or `None` for the
@@ -144,6 +146,7 @@ impl Links {
             default: (Duration::from_millis(1), Duration::ZERO),
             latencies: SmallMap::new(),
             cuts: BTreeSet::new(),
+            zones: Zones::default(),
             held: SmallMap::new(),
             responses_left: SmallMap::new(),
             bytes_in_transit: BTreeMap::new(),
@@ -279,6 +282,10 @@ impl Links {
         self.default = (latency, jitter);
     }
 
+    pub fn default_latency(&self) -> Duration {
+        self.default.0
+    }
+
     pub fn set_latency(&mut self, one: Endpoint, other: Endpoint, latency: Duration, jitter: Duration) {
         for route in [(one, other), (other, one)] {
             self.latencies.insert(route, (latency, jitter));
@@ -291,12 +298,24 @@ impl Links {
     }
 
     pub fn is_cut(&self, route: Route) -> bool {
-        self.cuts.contains(&route)
+        self.cuts.contains(&route) || self.zones.separates(route)
     }
 
     /// Ends a cut and delivers the messages that were held back, as TCP retransmits lost packets.
     pub fn heal(&mut self, queue: &mut Queue, now: Instant, route: Route) {
         self.cuts.remove(&route);
+        self.resend(queue, now, route);
+    }
+
+    /// Delivers the messages that were held back between zones that are no longer separated.
+    pub fn resend_held(&mut self, queue: &mut Queue, now: Instant) {
+        for route in self.held.keys().copied().collect::<Vec<_>>() {
+            self.resend(queue, now, route);
+        }
+    }
+
+    /// If the link is still cut, it holds the messages back again.
+    fn resend(&mut self, queue: &mut Queue, now: Instant, route: Route) {
         for (direction, pending, cause) in self.held.remove(&route).unwrap_or_default() {
             match pending.conn().zip(direction) {
                 Some((conn, direction)) => self.send(queue, now, conn, direction, pending, cause),
@@ -338,12 +357,25 @@ impl Links {
         remaining <= 1
     }
 
-    /// The link over which a node sends messages to another.
+    /// The link over which a node sends messages to another. It leaves out the latency between zones, which is no
+    /// fault.
     pub fn between_nodes(&self, one: NodeId, other: NodeId) -> Link {
-        self.link((Endpoint::Node(one), Endpoint::Node(other)))
+        self.link_without_distance((Endpoint::Node(one), Endpoint::Node(other)))
     }
 
+    /// A slow link is no faster for crossing zones, and its repair leaves the latency of the zones.
     fn link(&self, route: Route) -> Link {
+        let link = self.link_without_distance(route);
+        match self.zones.crossed_by(route).and_then(|zones| self.zones.latency(zones)) {
+            Some(distance) if self.latencies.contains_key(&route) => {
+                Link { latency: link.latency.max(distance), ..link }
+            }
+            Some(latency) => Link { latency, ..link },
+            None => link,
+        }
+    }
+
+    fn link_without_distance(&self, route: Route) -> Link {
         let (latency, jitter) = self.latencies.get(&route).copied().unwrap_or(self.default);
         Link { latency, jitter, cut: self.is_cut(route) }
     }
@@ -351,7 +383,7 @@ impl Links {
 
 impl Connection {
     /// The client and the node. `None` for the host.
-    fn endpoints(&self) -> Option<(Endpoint, Endpoint)> {
+    pub fn endpoints(&self) -> Option<(Endpoint, Endpoint)> {
         match self.client {
             Client::Host => None,
             Client::External(_) => Some((Endpoint::External, Endpoint::Node(self.node))),

@@ -6,6 +6,7 @@ use shore_broker::Role as NodeRole;
 use crate::disk::DiskFault;
 use crate::node::{Lifecycle, NodeSlot};
 use crate::world::Engine;
+use crate::zones::Zone;
 
 /// A node as seen from outside. It may be down.
 #[derive(Clone, Debug)]
@@ -14,7 +15,7 @@ pub struct NodeSnapshot {
     pub is_broker: bool,
     pub is_controller: bool,
     pub state: NodeState,
-    pub rack: Option<String>,
+    pub zone: Option<Zone>,
     /// The `HOST:PORT` that a broker tells clients.
     pub advertised_address: String,
     pub disk_fault: Option<DiskFault>,
@@ -57,7 +58,7 @@ impl Engine {
                 Lifecycle::Up { ready: true, .. } => NodeState::Ready,
                 Lifecycle::Stopping { .. } => NodeState::Stopping,
             },
-            rack: slot.rack(),
+            zone: self.zone_of_node(id).cloned(),
             advertised_address: slot.advertised_address(),
             disk_fault: slot.disk_fault(),
             write_latency: slot.write_latency(),

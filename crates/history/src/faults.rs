@@ -2,16 +2,22 @@
 
 use shore_base::{Duration, NodeId};
 use shore_sim::snapshot::{NodeSnapshot, NodeState};
-use shore_sim::{Action, DiskFault, LinkAction, LinkEnd, NodeAction, World};
+use shore_sim::{Action, DiskFault, LinkAction, LinkEnd, NodeAction, World, ZoneAction};
 
 /// From this latency on, the links of a node count as a fault.
 pub const SLOW_LINK: Duration = Duration::from_millis(20);
 
-/// The actions that give another cluster the same disk faults, killed nodes, and cut or slow links between nodes.
-/// They omit clock drift, jitter, rules and the links of clients.
+/// The actions that give another cluster the same disk faults, killed nodes, cut or slow links between nodes, and
+/// faults of zones. They omit clock drift, jitter, rules and the links of clients.
 pub fn fault_actions(world: &World) -> Vec<Action> {
     let nodes = world.snapshot().nodes;
-    nodes.iter().flat_map(|node| faults(node, &nodes)).collect()
+    let mut actions: Vec<Action> = nodes.iter().flat_map(|node| faults(node, &nodes)).collect();
+    for zone in world.zone_snapshots() {
+        let name = || zone.name.to_string();
+        actions.extend(zone.is_isolated.then(|| Action::Zone(ZoneAction::Isolate { zone: name() })));
+        actions.extend(zone.is_down.then(|| Action::Zone(ZoneAction::Kill { zone: name() })));
+    }
+    actions
 }
 
 fn faults(node: &NodeSnapshot, nodes: &[NodeSnapshot]) -> Vec<Action> {
@@ -24,7 +30,7 @@ fn faults(node: &NodeSnapshot, nodes: &[NodeSnapshot]) -> Vec<Action> {
         latency,
         is_broker: _,
         is_controller: _,
-        rack: _,
+        zone: _,
         advertised_address: _,
         write_latency: _,
     } = node;

@@ -13,7 +13,7 @@ use shore_sim::saved::SavedApplications;
 use shore_sim::snapshot::NodeState;
 use shore_sim::{
     Action, ActionError, ActorEvent, Disk, DiskFault, DiskModel, Event, EventKind, LinkAction, LinkEnd, NodeAction,
-    StartError, World, WorldOutput, configure_node,
+    StartError, World, WorldOutput, ZoneAction, configure_node,
 };
 
 use crate::faults::fault_actions;
@@ -292,6 +292,7 @@ fn is_restored_fault(action: &Action) -> bool {
             LinkAction::Cut { .. } | LinkAction::Isolate { .. } | LinkAction::SetLatency { .. } => true,
             LinkAction::DropConnections { .. } | LinkAction::Heal { .. } | LinkAction::Reconnect { .. } => false,
         },
+        Action::Zone(action) => matches!(action, ZoneAction::Kill { .. } | ZoneAction::Isolate { .. }),
         _ => false,
     }
 }

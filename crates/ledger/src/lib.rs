@@ -13,6 +13,7 @@
 //! - `shares`: the deliveries in share groups
 //! - `write_pauses`: how long a partition has accepted no records
 //! - `metrics`: throughput, latency and lag over time
+//! - `zones`: the bytes between zones
 //! - `live`: replaces the reports of clients with what the brokers see, for real clients
 //!
 //! A producer reports which records are in a request, and a broker reports which request it has appended. The
@@ -32,6 +33,7 @@ mod records;
 mod shared_map;
 mod shares;
 mod write_pauses;
+mod zones;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
@@ -57,6 +59,7 @@ pub use self::records::{
     Counts, Details, Handling, MAX_DETAILED, Outcome, Preview, RecordEntry, RecordEvent, RecordId, Records, Stream,
 };
 pub use self::shares::{ShareStep, share_partitions};
+pub use self::zones::{Purpose, ZoneTraffic};
 
 /// Tracks the records of a world from their producers through the logs to their consumers.
 #[derive(Clone, Default)]
@@ -295,7 +298,11 @@ impl Ledger {
                 self.metrics.add_network_bytes(now, frame.len());
                 self.record_response(now, *conn, frame);
             }
-            EventKind::ResponseArrived { conn, frame } => self.record_arrival(*conn, frame),
+            EventKind::Request { conn, frame } => self.record_crossing(engine, now, *conn, frame.len(), true),
+            EventKind::ResponseArrived { conn, frame } => {
+                self.record_crossing(engine, now, *conn, frame.len(), false);
+                self.record_arrival(*conn, frame);
+            }
             EventKind::Dropped { conn } => self.break_connection(now, *conn, true),
             EventKind::Closed { conn, .. } => self.break_connection(now, *conn, false),
             EventKind::NodeKilled { node, .. } | EventKind::NodeStopped { node } => {

@@ -6,6 +6,7 @@ use shore_base::{Duration, Instant, SmallMap};
 
 use crate::Lag;
 use crate::shared_map::SharedMap;
+use crate::zones::{Purpose, ZoneTraffic, bytes_between};
 
 /// A bucket is a second at first. Whenever there are more buckets than this, pairs of them are merged.
 const MAX_BUCKETS: i64 = 8_192;
@@ -33,6 +34,8 @@ pub struct Traffic {
     pub written_bytes: u64,
     /// All requests and responses, also between nodes. They belong to no topic.
     pub network_bytes: u64,
+    /// The part of those that has crossed zones.
+    pub between_zones: Vec<ZoneTraffic>,
     /// Records that consumers have received, summed over all groups.
     pub handled: u64,
     /// From the send to the acknowledgement.
@@ -163,6 +166,12 @@ impl Metrics {
 }
 
 impl Traffic {
+    /// The bytes between all zones, for one purpose or for all.
+    pub fn zone_bytes(&self, purpose: Option<Purpose>) -> u64 {
+        let of_route = |route: &ZoneTraffic| purpose.map_or(route.bytes.iter().sum(), |it| route.bytes[it as usize]);
+        self.between_zones.iter().map(of_route).sum()
+    }
+
     pub(crate) fn add_end_to_end_latency(&mut self, group: &str, latency: Duration) {
         entry(&mut self.end_to_end_latencies, group).add(latency);
     }
@@ -176,6 +185,11 @@ impl Traffic {
         self.written += other.written;
         self.written_bytes += other.written_bytes;
         self.network_bytes += other.network_bytes;
+        for ZoneTraffic { from, to, bytes } in &other.between_zones {
+            for (own, added) in bytes_between(&mut self.between_zones, from, to).iter_mut().zip(bytes) {
+                *own += added;
+            }
+        }
         self.handled += other.handled;
         self.produce_latency.merge(&other.produce_latency);
         for (group, latency) in &other.end_to_end_latencies {

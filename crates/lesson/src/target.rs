@@ -90,8 +90,8 @@ pub enum Drawer {
     Code,
 }
 
-const CHARTS: [&str; 6] =
-    ["throughput", "produce-latency", "end-to-end-latency", "lag", "under-replicated", "out-of-order"];
+const CHARTS: [&str; 7] =
+    ["between-zones", "throughput", "produce-latency", "end-to-end-latency", "lag", "under-replicated", "out-of-order"];
 
 impl Drawer {
     pub(crate) fn parse(text: &str) -> Result<Self, String> {

@@ -8,7 +8,7 @@ use shore_history::reload::{self, Kept, Problems, Reload};
 use shore_history::timeline::{Input, Position, Timeline};
 use shore_ledger::WithLedger;
 use shore_page::state::command_line;
-use shore_page::state::summary::{outcomes, racks, replica};
+use shore_page::state::summary::{outcomes, replica, zones};
 use shore_sim::layout::{Layout, base_config, fixed_node_configs, on_localhost};
 use shore_sim::{Action, Disk, DiskModel, Speed, TerminalAction, World};
 use shore_tools::shell::LineKind;
@@ -143,7 +143,9 @@ fn each_example_fills_its_topics_and_can_be_shared() {
         let actions: Vec<String> =
             shore_sim::parse_script(script).unwrap().iter().map(|line| line.action.to_string()).collect();
         let steps: Vec<_> = actions.iter().map(|action| (action.as_str(), 0)).collect();
-        let mut cluster = Cluster::run(1, &steps);
+        // One broker is faster, and enough for most examples.
+        let brokers = if script.contains("set-rack") { 3 } else { 1 };
+        let mut cluster = Cluster::run(brokers, &steps);
         cluster.0.advance(cluster.0.world().now() + Duration::from_secs(15));
         cluster
     };
@@ -531,10 +533,8 @@ fn a_rolling_restart_assigns_racks_without_an_outage_or_a_dead_group() {
         assert!(!["Dead", "Empty"].contains(&&*screen.groups[0].state));
         cluster.0.advance(cluster.0.world().now() + Duration::from_millis(100));
     }
-    assert_eq!(
-        Vec::from_iter(racks::of(&cluster.screen()).iter().map(|rack| rack.broker_ids(false))),
-        [&[1, 2][..], &[3]]
-    );
+    let ids = |site: &zones::Site| Vec::from_iter(site.brokers.iter().chain(&site.controllers).map(|node| node.id));
+    assert_eq!(Vec::from_iter(zones::sites(&cluster.screen()).iter().map(ids)), [&[1, 2, 101, 103][..], &[3, 102]]);
     assert_eq!(cluster.events("Started").len(), 3);
     assert_eq!(cluster.events("ISR changed"), [""; 0]);
     assert_eq!(cluster.events("ISR expanded").len(), 3 * cluster.screen().topic("t").unwrap().partitions.len());
@@ -691,6 +691,7 @@ fn boot_nodes(brokers: i32, actions: &[Action], disk: impl Fn(NodeId) -> Disk) -
     world.keep_ledger();
     for mut config in node_configs(brokers) {
         shore_sim::configure_node(&mut config, actions);
+        reload::set_rack(&mut config, actions);
         let disk = disk(config.node_id);
         world.boot(config, disk);
     }

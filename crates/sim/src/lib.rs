@@ -14,7 +14,7 @@ mod world;
 
 pub use action::{
     Action, AdminAction, ClientAction, ConnectAction, FormatName, GroupAction, RecordLine, RecordSpec, RecordsAction,
-    RegistryAction, Replicas, SecurityAction, TerminalAction, configure_node, reference,
+    RegistryAction, Replicas, SecurityAction, TerminalAction, ZoneAction, configure_node, reference,
 };
 pub use apps::ClientSpec;
 pub use apps::consumer::{CommitTime, ConsumerSpec, OnError};
@@ -37,7 +37,7 @@ pub use shore_engine::disk::{self, Disk, DiskFault, DiskModel};
 pub use shore_engine::event::{self, Event, EventId, EventKind};
 pub use shore_engine::{
     ActorId, ApplicationFailure, Engine, HOST_CLIENT_ID, HostFiles, NO_GROUP, NodeClock, Observer, ProgramEvent,
-    RACK_CONFIG, RuleState, WorldOutput, layout, pace, remote, testing,
+    RACK_CONFIG, RuleState, WorldOutput, Zone, layout, pace, remote, testing,
 };
 pub use shore_wire::compress::Codec;
 pub use snapshot::Snapshot;

@@ -1,13 +1,13 @@
 //! The state of a world as plain data, for the page and tests.
 
 use shore_base::{Instant, WallTime};
-use shore_engine::ActorId;
 use shore_engine::action::Speed;
+use shore_engine::{ActorId, Zone};
 
 use crate::{ClientSpec, World};
 
 pub use shore_app::{ActorState, BufferSnapshot, PartitionSnapshot, TransactionsSnapshot};
-pub use shore_engine::{NodeSnapshot, NodeState};
+pub use shore_engine::{NodeSnapshot, NodeState, ZoneSnapshot};
 
 /// The clock, the nodes and the actors of a world, as plain data.
 #[derive(Clone, Debug)]
@@ -31,6 +31,7 @@ pub struct ActorSnapshot {
     /// The settings with which the client restarts when it has stopped.
     pub next_spec: Option<ClientSpec>,
     pub state: ActorState,
+    pub zone: Option<Zone>,
 }
 
 impl World {
@@ -54,6 +55,7 @@ impl World {
             spec: ClientSpec::of_actor(actor),
             next_spec: ClientSpec::of_successor(actor),
             state: actor.state(),
+            zone: self.zone_of_actor(id).cloned(),
         })
     }
 }

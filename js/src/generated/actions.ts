@@ -70,8 +70,8 @@ export interface Actions {
   advertise(fields: { node: number; address?: string }): Promise<void>;
   /** Begins to restart the brokers one after the other. Each stops only when all replicas are in sync, and stays down for the `downtime`. */
   rollingRestart(fields?: { downtime?: number }): Promise<void>;
-  /** Divides the brokers among these racks, with a rolling restart. Without `racks`, removes the racks. */
-  assignRacks(fields?: { racks?: string[] }): Promise<void>;
+  /** Divides the brokers among these racks, with a rolling restart. Without `racks`, removes the racks. `selector` sets or removes the `replica.selector.class` that lets consumers fetch from followers. */
+  assignRacks(fields?: { racks?: string[]; selector?: boolean }): Promise<void>;
   /** Ends a rolling restart. A broker that is stopping still starts again. */
   cancelRollingRestart(): Promise<void>;
   /** Holds back all messages between two ends until the link is healed. With `oneway`, only those from the first to the second. */
@@ -86,6 +86,18 @@ export interface Actions {
   dropConnections(fields: { from: number | string; to?: number | string; responses?: number }): Promise<void>;
   /** Sets the latency of all links of a client or node, or else the default latency. Each message gets a random extra delay of up to `jitter`. */
   setLatency(fields: { latency: number; of?: number | string; jitter?: number }): Promise<void>;
+  /** Moves a dedicated controller, or the simulated client with this name, even one that is added later. The zone need not have brokers. Without `zone`, restores the default: controllers and clients whose names end in 1, 2 and 3 take turns among the racks, and other clients are in the first one. */
+  setZone(fields: { of: number | string; zone?: string }): Promise<void>;
+  /** Sets how long a message needs `between` two zones, or else between all pairs of zones. */
+  setZoneLatency(fields: { latency: number; between?: string[] }): Promise<void>;
+  /** Kills the brokers, controllers and clients of a zone. Clients that are added to it wait for `start-zone`. */
+  killZone(fields: { zone: string }): Promise<void>;
+  /** Starts the nodes and the clients of a zone. */
+  startZone(fields: { zone: string }): Promise<void>;
+  /** Holds back all messages between a zone and the other zones. Within the zone, all links still work. */
+  isolateZone(fields: { zone: string }): Promise<void>;
+  /** Heals all links between a zone and the other zones. */
+  reconnectZone(fields: { zone: string }): Promise<void>;
   /** Responds with an error. With `applied`, the broker has executed the request nevertheless. */
   failRequest(fields: { error: ErrorName; applied?: boolean; api?: ApiName; topic?: string; partition?: number; group?: string; client?: string; node?: number; skip?: number; chance?: `${number}%`; times?: number; name?: string }): Promise<void>;
   /** Holds a request back, and with it the later requests of its connection. */
@@ -106,8 +118,8 @@ export interface Actions {
   rebalance(fields: { group: string }): Promise<void>;
   /** Adds a simulated producer that sends `rate` generated records per second. With `format=avro` or `format=protobuf`, it first registers its `schema`, which by default has all generated fields. `size` fills each value with words up to that many bytes. `hot-share` of the records, by default 10%, get the `hot-key`. From `burst-at` on the cluster's clock, it sends `burst-rate` records per second for the time `burst-for`, by default 10 s. */
   addProducer(fields: { topic: string; name?: string; rate?: number; generator?: string; format?: string; schema?: string; keys?: number; hotKey?: string; hotShare?: `${number}%`; size?: number; burstRate?: number; burstAt?: number; burstFor?: number; limit?: number; acks?: string; idempotence?: boolean; linger?: number; batch?: number; compression?: string; requestTimeout?: number; deliveryTimeout?: number; retries?: number; inFlight?: number; buffer?: number; maxBlock?: number; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number; listener?: string; security?: string; user?: string; password?: string; mechanism?: string }): Promise<void>;
-  /** Adds a simulated consumer that processes `pace` records per second. With `protocol=consumer` or `protocol=share`, the configs of its group replace some fields. With an Avro `schema`, it fails on the values that this schema cannot read. `commit` and `commit-every` replace automatic commits with manual ones, and `commit-on-revoke` adds a rebalance listener that commits. */
-  addConsumer(fields: { group: string; topics: string[]; name?: string; pace?: number; protocol?: string; remoteAssignor?: string; failPercent?: number; manual?: boolean; renew?: boolean; assignors?: string[]; reset?: string; isolation?: string; autoCommit?: number | 'off'; commit?: string; commitEvery?: number; commitOnRevoke?: boolean; fetchMinBytes?: number; fetchMaxWait?: number; maxPollRecords?: number; maxPollInterval?: number; sessionTimeout?: number; instance?: string; failsOn?: string; schema?: string; onError?: string; listener?: string; security?: string; user?: string; password?: string; mechanism?: string }): Promise<void>;
+  /** Adds a simulated consumer that processes `pace` records per second. With `protocol=consumer` or `protocol=share`, the configs of its group replace some fields. With an Avro `schema`, it fails on the values that this schema cannot read. `commit` and `commit-every` replace automatic commits with manual ones, and `commit-on-revoke` adds a rebalance listener that commits. With `rack-aware`, its `client.rack` is its zone. */
+  addConsumer(fields: { group: string; topics: string[]; name?: string; pace?: number; protocol?: string; remoteAssignor?: string; failPercent?: number; manual?: boolean; renew?: boolean; assignors?: string[]; reset?: string; isolation?: string; autoCommit?: number | 'off'; commit?: string; commitEvery?: number; commitOnRevoke?: boolean; fetchMinBytes?: number; fetchMaxWait?: number; rackAware?: boolean; maxPollRecords?: number; maxPollInterval?: number; sessionTimeout?: number; instance?: string; failsOn?: string; schema?: string; onError?: string; listener?: string; security?: string; user?: string; password?: string; mechanism?: string }): Promise<void>;
   /** Adds a simulated client that copies records to another topic, in transactions. */
   addProcessor(fields: { group: string; from: string; to: string; name?: string; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number; pace?: number; sessionTimeout?: number; listener?: string; security?: string; user?: string; password?: string; mechanism?: string }): Promise<void>;
   /** Starts an instance of a Kafka Streams application. `source` has the Java statements that build its topology (docs/STREAMS.md). Instances with the same `application-id` share the work; its default is the name. */
@@ -117,7 +129,7 @@ export interface Actions {
   /** Stops the client with this name, and adds it again with these settings. */
   restartProducer(fields: { topic: string; name?: string; rate?: number; generator?: string; format?: string; schema?: string; keys?: number; hotKey?: string; hotShare?: `${number}%`; size?: number; burstRate?: number; burstAt?: number; burstFor?: number; limit?: number; acks?: string; idempotence?: boolean; linger?: number; batch?: number; compression?: string; requestTimeout?: number; deliveryTimeout?: number; retries?: number; inFlight?: number; buffer?: number; maxBlock?: number; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number; listener?: string; security?: string; user?: string; password?: string; mechanism?: string }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
-  restartConsumer(fields: { group: string; topics: string[]; name?: string; pace?: number; protocol?: string; remoteAssignor?: string; failPercent?: number; manual?: boolean; renew?: boolean; assignors?: string[]; reset?: string; isolation?: string; autoCommit?: number | 'off'; commit?: string; commitEvery?: number; commitOnRevoke?: boolean; fetchMinBytes?: number; fetchMaxWait?: number; maxPollRecords?: number; maxPollInterval?: number; sessionTimeout?: number; instance?: string; failsOn?: string; schema?: string; onError?: string; listener?: string; security?: string; user?: string; password?: string; mechanism?: string }): Promise<void>;
+  restartConsumer(fields: { group: string; topics: string[]; name?: string; pace?: number; protocol?: string; remoteAssignor?: string; failPercent?: number; manual?: boolean; renew?: boolean; assignors?: string[]; reset?: string; isolation?: string; autoCommit?: number | 'off'; commit?: string; commitEvery?: number; commitOnRevoke?: boolean; fetchMinBytes?: number; fetchMaxWait?: number; rackAware?: boolean; maxPollRecords?: number; maxPollInterval?: number; sessionTimeout?: number; instance?: string; failsOn?: string; schema?: string; onError?: string; listener?: string; security?: string; user?: string; password?: string; mechanism?: string }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
   restartProcessor(fields: { group: string; from: string; to: string; name?: string; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number; pace?: number; sessionTimeout?: number; listener?: string; security?: string; user?: string; password?: string; mechanism?: string }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
@@ -145,7 +157,7 @@ export interface Actions {
   /** Kills the client's process. Its connections close, but a consumer does not leave its group. With `actor=schema-registry`, the registry crashes, and the next HTTP request restarts it. */
   vanish(fields: { actor: string }): Promise<void>;
   /** Adds, restarts and stops simulated consumers, so that the group has this many `members` with the settings of `add-consumer`. With an `instance`, each new member gets its own name as its instance id. */
-  setGroup(fields: { members: number; group: string; topics: string[]; pace?: number; protocol?: string; remoteAssignor?: string; failPercent?: number; manual?: boolean; renew?: boolean; assignors?: string[]; reset?: string; isolation?: string; autoCommit?: number | 'off'; commit?: string; commitEvery?: number; commitOnRevoke?: boolean; fetchMinBytes?: number; fetchMaxWait?: number; maxPollRecords?: number; maxPollInterval?: number; sessionTimeout?: number; instance?: string; failsOn?: string; schema?: string; onError?: string; listener?: string; security?: string; user?: string; password?: string; mechanism?: string }): Promise<void>;
+  setGroup(fields: { members: number; group: string; topics: string[]; pace?: number; protocol?: string; remoteAssignor?: string; failPercent?: number; manual?: boolean; renew?: boolean; assignors?: string[]; reset?: string; isolation?: string; autoCommit?: number | 'off'; commit?: string; commitEvery?: number; commitOnRevoke?: boolean; fetchMinBytes?: number; fetchMaxWait?: number; rackAware?: boolean; maxPollRecords?: number; maxPollInterval?: number; sessionTimeout?: number; instance?: string; failsOn?: string; schema?: string; onError?: string; listener?: string; security?: string; user?: string; password?: string; mechanism?: string }): Promise<void>;
   /** Restarts the simulated consumers of a group one after the other, as a deployment does. Each is down for the `downtime`, and the next one stops after a `pause`, by default 5 s. */
   restartGroup(fields: { group: string; downtime?: number; pause?: number }): Promise<void>;
   /** Sends one record. Without a value it is a tombstone. `by` names a simulated producer. */
@@ -222,7 +234,7 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   setRack: { node: 'number', rack: 'text' },
   advertise: { node: 'number', address: 'text' },
   rollingRestart: { downtime: 'duration' },
-  assignRacks: { racks: 'text list' },
+  assignRacks: { racks: 'text list', selector: 'boolean' },
   cancelRollingRestart: {  },
   cutLink: { from: 'node or client', to: 'node or client', oneway: 'boolean' },
   healLink: { from: 'node or client', to: 'node or client' },
@@ -230,6 +242,12 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   reconnect: { of: 'node or client' },
   dropConnections: { from: 'node or client', to: 'node or client', responses: 'number' },
   setLatency: { latency: 'duration', of: 'node or client', jitter: 'duration' },
+  setZone: { of: 'node or client', zone: 'text' },
+  setZoneLatency: { latency: 'duration', between: 'text list' },
+  killZone: { zone: 'text' },
+  startZone: { zone: 'text' },
+  isolateZone: { zone: 'text' },
+  reconnectZone: { zone: 'text' },
   failRequest: { error: 'error', applied: 'boolean', api: 'api', topic: 'text', partition: 'number', group: 'text', client: 'text', node: 'number', skip: 'number', chance: 'percent', times: 'count', name: 'text' },
   delayRequest: { delay: 'duration', api: 'api', topic: 'text', partition: 'number', group: 'text', client: 'text', node: 'number', skip: 'number', chance: 'percent', times: 'count', name: 'text' },
   dropRequest: { api: 'api', topic: 'text', partition: 'number', group: 'text', client: 'text', node: 'number', skip: 'number', chance: 'percent', times: 'count', name: 'text' },
@@ -240,12 +258,12 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   removeRule: { name: 'text' },
   rebalance: { group: 'text' },
   addProducer: { topic: 'text', name: 'text', rate: 'number', generator: 'text', format: 'text', schema: 'text', keys: 'number', hotKey: 'text', hotShare: 'percent', size: 'number', burstRate: 'number', burstAt: 'duration', burstFor: 'duration', limit: 'number', acks: 'text', idempotence: 'boolean', linger: 'duration', batch: 'number', compression: 'text', requestTimeout: 'duration', deliveryTimeout: 'duration', retries: 'number', inFlight: 'number', buffer: 'number', maxBlock: 'duration', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
-  addConsumer: { group: 'text', topics: 'text list', name: 'text', pace: 'number', protocol: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', commitEvery: 'duration', commitOnRevoke: 'boolean', fetchMinBytes: 'number', fetchMaxWait: 'duration', maxPollRecords: 'number', maxPollInterval: 'duration', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', schema: 'text', onError: 'text', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
+  addConsumer: { group: 'text', topics: 'text list', name: 'text', pace: 'number', protocol: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', commitEvery: 'duration', commitOnRevoke: 'boolean', fetchMinBytes: 'number', fetchMaxWait: 'duration', rackAware: 'boolean', maxPollRecords: 'number', maxPollInterval: 'duration', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', schema: 'text', onError: 'text', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
   addProcessor: { group: 'text', from: 'text', to: 'text', name: 'text', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration', pace: 'number', sessionTimeout: 'duration', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
   addStreamsApp: { source: 'text', name: 'text', applicationId: 'text', config: 'map', pace: 'number', restorePace: 'number' },
   addConnectWorker: { name: 'text', config: 'map' },
   restartProducer: { topic: 'text', name: 'text', rate: 'number', generator: 'text', format: 'text', schema: 'text', keys: 'number', hotKey: 'text', hotShare: 'percent', size: 'number', burstRate: 'number', burstAt: 'duration', burstFor: 'duration', limit: 'number', acks: 'text', idempotence: 'boolean', linger: 'duration', batch: 'number', compression: 'text', requestTimeout: 'duration', deliveryTimeout: 'duration', retries: 'number', inFlight: 'number', buffer: 'number', maxBlock: 'duration', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
-  restartConsumer: { group: 'text', topics: 'text list', name: 'text', pace: 'number', protocol: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', commitEvery: 'duration', commitOnRevoke: 'boolean', fetchMinBytes: 'number', fetchMaxWait: 'duration', maxPollRecords: 'number', maxPollInterval: 'duration', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', schema: 'text', onError: 'text', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
+  restartConsumer: { group: 'text', topics: 'text list', name: 'text', pace: 'number', protocol: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', commitEvery: 'duration', commitOnRevoke: 'boolean', fetchMinBytes: 'number', fetchMaxWait: 'duration', rackAware: 'boolean', maxPollRecords: 'number', maxPollInterval: 'duration', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', schema: 'text', onError: 'text', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
   restartProcessor: { group: 'text', from: 'text', to: 'text', name: 'text', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration', pace: 'number', sessionTimeout: 'duration', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
   restartStreamsApp: { source: 'text', name: 'text', applicationId: 'text', config: 'map', pace: 'number', restorePace: 'number' },
   restartConnectWorker: { name: 'text', config: 'map' },
@@ -259,7 +277,7 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   acknowledge: { with: 'text', actor: 'text' },
   stop: { actor: 'text' },
   vanish: { actor: 'text' },
-  setGroup: { members: 'number', group: 'text', topics: 'text list', pace: 'number', protocol: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', commitEvery: 'duration', commitOnRevoke: 'boolean', fetchMinBytes: 'number', fetchMaxWait: 'duration', maxPollRecords: 'number', maxPollInterval: 'duration', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', schema: 'text', onError: 'text', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
+  setGroup: { members: 'number', group: 'text', topics: 'text list', pace: 'number', protocol: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', commitEvery: 'duration', commitOnRevoke: 'boolean', fetchMinBytes: 'number', fetchMaxWait: 'duration', rackAware: 'boolean', maxPollRecords: 'number', maxPollInterval: 'duration', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', schema: 'text', onError: 'text', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
   restartGroup: { group: 'text', downtime: 'duration', pause: 'duration' },
   send: { topic: 'text', partition: 'number', key: 'text', value: 'text', header: 'map', by: 'text' },
   sendRecords: { topic: 'text', text: 'text' },

@@ -5,7 +5,7 @@ mod clients;
 mod configs;
 mod connect;
 mod examples;
-mod frame;
+pub mod frame;
 mod help;
 mod offsets;
 mod records;
@@ -26,7 +26,7 @@ use shore_sim::{Action, AdminAction};
 use shore_view::message::Config;
 use yew::prelude::*;
 
-use self::brokers::AssignRacks;
+use self::brokers::{AssignRacks, ZoneLatency};
 use self::clients::{
     AddConsumer, AddProcessor, AddProducer, ClientSettings, ExistingGroup, GroupSettings, locked_fields,
 };
@@ -156,9 +156,12 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
             Some(live) => super::live::faults::dialog(ui, &app.screen, live),
             None => Html::default(),
         },
-        Dialog::AssignRacks => {
-            html! { <AssignRacks brokers={app.screen.brokers().map(|broker| broker.id).collect::<Vec<_>>()} /> }
-        }
+        Dialog::AssignRacks => html! {
+            <AssignRacks brokers={app.screen.brokers().map(|broker| broker.id).collect::<Vec<_>>()}
+                racks={app.screen.brokers().filter_map(|broker| broker.zone.clone()).collect::<Vec<_>>()}
+                has_selector={app.screen.has_replica_selector} />
+        },
+        Dialog::ZoneLatency => html! { <ZoneLatency zones={app.screen.zones.clone()} /> },
         Dialog::StreamsConfigs { application } => streams::configs(application, &app.flow),
         Dialog::RollingRestart => brokers::rolling_restart(),
         Dialog::RunUntil => html! { <RunUntil choices={until::choices(&app.screen)} /> },
@@ -184,7 +187,7 @@ fn delete_records(app: &App, topic: &Rc<str>, partition: i32, offset: i64) -> Ht
 fn reassign(app: &App, topic: &Rc<str>, partition: i32) -> Html {
     let replicas = app.screen.partition(topic, partition).into_iter().flat_map(|partition| &partition.replicas);
     let replicas: Vec<i32> = replicas.map(|replica| replica.broker).collect();
-    let brokers: Vec<_> = app.screen.brokers().map(|broker| (broker.id, broker.rack.clone())).collect();
+    let brokers: Vec<_> = app.screen.brokers().map(|broker| (broker.id, broker.zone.clone())).collect();
     html! { <Reassign topic={topic.clone()} {partition} {replicas} {brokers} /> }
 }
 

@@ -37,6 +37,7 @@ pub(super) fn of_tab(ui: &Ui, props: &HeadProps) -> Html {
         }
         Tab::Records => record_filters(ui, props),
         Tab::Events => event_filters(ui, &props.filter),
+        Tab::Metrics if props.has_zones && props.filter.shows_zone_traffic => metric_views(ui, &props.filter),
         Tab::Metrics if props.has_runs => html! { <>{ metric_filters(ui, props) }{ report_buttons(ui) }</> },
         Tab::Metrics => metric_filters(ui, props),
         Tab::Requests => html! { <>{ view_choice(ui, props) }{ request_filters(ui, &props.filter) }</> },
@@ -108,11 +109,20 @@ fn metric_filters(ui: &Ui, props: &HeadProps) -> Html {
     });
     html! {
         <>
+            if props.has_zones { { metric_views(ui, filter) } }
             { topic_choice(ui, props) }
             { range_choice(ui, filter) }
             <button class="button slim save" onclick={save}>{ "Save as CSV" }</button>
         </>
     }
+}
+
+fn metric_views(ui: &Ui, filter: &Filter) -> Html {
+    let view = |label, shows_zone_traffic| {
+        let is_shown = filter.shows_zone_traffic == shows_zone_traffic;
+        chip(ui, label, None, is_shown, Filter { shows_zone_traffic, ..filter.clone() })
+    };
+    html! { <div class="group choices">{ view("Over time", false) }{ view("Between zones", true) }</div> }
 }
 
 fn request_filters(ui: &Ui, filter: &Filter) -> Html {

@@ -7,6 +7,7 @@ mod records;
 mod requests;
 mod runs;
 pub mod terminal;
+mod zones;
 
 use std::collections::BTreeSet;
 use std::iter::successors;
@@ -25,6 +26,7 @@ use self::records::SentList;
 use self::requests::RequestList;
 use self::runs::RunList;
 use self::terminal::TerminalPanes;
+use self::zones::ZoneTraffic;
 use super::context::{Ui, use_ui};
 use super::elements::tabindex;
 use super::figure::sequence_diagram;
@@ -62,10 +64,16 @@ pub fn drawer(ui: &Ui, app: &App) -> Html {
     html! {
         <section class="drawer" aria-label="Records, events, metrics, requests and terminal">
             <DrawerHead filter={app.filter.clone()} tab={app.tab} clients={diagram_clients(app)} {topics}
-                {counts} {findings} {has_runs} is_closed={app.is_drawer_closed} />
+                {counts} {findings} {has_runs} has_zones={counts_zone_traffic(app)}
+                is_closed={app.is_drawer_closed} />
             { tab_content(app) }
         </section>
     }
+}
+
+/// A running broker does not know where its clients are.
+fn counts_zone_traffic(app: &App) -> bool {
+    app.screen.zones.len() > 1 && app.source.sees_inside_clients()
 }
 
 fn diagram_clients(app: &App) -> BTreeSet<Rc<str>> {
@@ -114,6 +122,10 @@ fn tab_content(app: &App) -> Html {
             <EventList events={app.filtered_events().cloned().collect::<Vec<_>>()} has_events={!app.events.is_empty()}
                 linked={app.linked_event} />
         },
+        Tab::Metrics if app.filter.shows_zone_traffic && counts_zone_traffic(app) => html! {
+            <ZoneTraffic zones={app.screen.zone_names()} rates={app.zone_rates.clone()} pricing={app.pricing}
+                refresh={app.refresh_key(METRICS_REFRESH_MILLIS)} />
+        },
         Tab::Metrics => html! {
             <MetricCharts charts={app.charts.clone()} query={app.filter.metrics_query()}
                 history={app.screen.history.clone()}
@@ -142,6 +154,7 @@ struct HeadProps {
     tab: Tab,
     is_closed: bool,
     has_runs: bool,
+    has_zones: bool,
     /// The choices for the sequence diagram of the Requests tab.
     clients: BTreeSet<Rc<str>>,
     topics: Vec<Rc<str>>,

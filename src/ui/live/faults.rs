@@ -5,7 +5,7 @@ use std::rc::Rc;
 use shore_base::Collect;
 use shore_page::protocol::Command;
 use shore_page::state::request_faults::{self, APIS, EFFECTS};
-use shore_sim::{Action, FaultAction, LinkAction, NodeAction};
+use shore_sim::{Action, FaultAction, LinkAction, NodeAction, ZoneAction};
 use shore_view::message::{LiveStatus, Screen};
 use yew::prelude::*;
 
@@ -25,6 +25,8 @@ pub fn question(command: &Command) -> Option<(&'static str, &'static str)> {
         Action::Node(..) => ("Inject this fault into the node?", "Inject it"),
         Action::Link(LinkAction::Isolate { .. }) => ("Isolate this node?", "Isolate it"),
         Action::Link(LinkAction::Cut { .. } | LinkAction::DropConnections { .. }) => ("Break this link?", "Break it"),
+        Action::Zone(ZoneAction::Kill { .. }) => ("Kill all nodes of this zone?", "Kill them"),
+        Action::Zone(ZoneAction::Isolate { .. }) => ("Isolate this zone?", "Isolate it"),
         Action::Rule(_) => ("Make the next request fail?", "Make it fail"),
         _ => return None,
     })

@@ -2,8 +2,10 @@
 
 use std::rc::Rc;
 
-use shore_page::state::{App, Dialog, FlowMsg, Msg};
-use shore_sim::{Acknowledgement, Action, ClientAction, ClientSpec, CommitTime, ConsumerSpec, GroupProtocol, OnError};
+use shore_page::state::{App, Dialog, FlowMsg, Msg, Selection};
+use shore_sim::{
+    Acknowledgement, Action, ClientAction, ClientSpec, CommitTime, ConsumerSpec, GroupProtocol, LinkEnd, OnError,
+};
 use shore_view::message::{FlowFocus, GroupType, Member};
 use shore_view::text;
 use yew::prelude::*;
@@ -13,13 +15,15 @@ use super::{Sheet, facts, partition_button};
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::elements::{anchored_button, since_reload, slim_button, table_head};
 use crate::ui::stage::share_group::acknowledge_button;
+use crate::ui::stage::zone::zone_choice;
 use crate::ui::{code, live};
 
 pub fn member(app: &App, group: &str, name: &str) -> Html {
     let Some(member) = app.screen.member(group, name) else { return Html::default() };
     let client = member.actor.as_ref().and_then(|name| app.screen.client(name));
     let kind = app.screen.groups.iter().find(|it| *it.id == *group).map(|it| it.kind).unwrap_or_default();
-    html! { <MemberPanel member={member.clone()} group={Rc::<str>::from(group)} {kind} {client} /> }
+    let zones = app.screen.zone_names();
+    html! { <MemberPanel member={member.clone()} group={Rc::<str>::from(group)} {kind} {client} {zones} /> }
 }
 
 #[derive(PartialEq, Properties)]
@@ -28,6 +32,7 @@ struct MemberProps {
     group: Rc<str>,
     kind: GroupType,
     client: Option<Rc<ClientSpec>>,
+    zones: Vec<Rc<str>>,
 }
 
 #[component]
@@ -60,6 +65,7 @@ fn MemberPanel(props: &MemberProps) -> Html {
         None => KeyFigure::new("Records read", text::format_number(member.read as i64)),
     };
     let (figures, _) = key_figures(vec![KeyFigure::new("State", member.state.to_string()), progress]);
+    let open_group = ui.on_select(Selection::Group { id: props.group.clone() });
     let open_application = ui.on_send(Msg::Flow(FlowMsg::Focus(FlowFocus::Operators(props.group.to_string()))));
     html! {
         <Sheet title={member.client_id.to_string()} {subtitle}>
@@ -72,6 +78,13 @@ fn MemberPanel(props: &MemberProps) -> Html {
             if let Some(error) = &member.last_error { <p class="form-error">{ error.clone() }</p> }
             if let Some(actor) = &member.actor {
                 { actions(&ui, actor, member) }
+                if props.client.is_some() {
+                    { zone_choice(&ui, LinkEnd::Client(actor.to_string()), member.zone.as_ref(), &props.zones) }
+                }
+            }
+            // The band of a zone has no card for the whole group.
+            if member.zone.is_some() {
+                <div class="actions">{ slim_button("Show its group", open_group) }</div>
             }
             if member.is_streams_instance() {
                 <div class="actions">{ slim_button("Show in the Flow view", open_application) }</div>
@@ -100,7 +113,12 @@ fn assignment(ui: &Ui, MemberProps { member, kind, group, .. }: &MemberProps) ->
                 <tbody>
                     { for member.assignment.iter().map(|assigned| html! {
                         <tr key={text::partition(&assigned.topic, assigned.partition)}>
-                            <td>{ partition_button(ui, &assigned.topic, assigned.partition) }</td>
+                            <td>
+                                { partition_button(ui, &assigned.topic, assigned.partition) }
+                                if let Some(broker) = assigned.read_replica {
+                                    <small>{ format!(" from follower {broker}") }</small>
+                                }
+                            </td>
                             <td>{ assigned.position.map_or("–".into(), text::format_number) }</td>
                             <td>{ assigned.lag.map_or("–".into(), text::format_number) }</td>
                         </tr>

@@ -6,8 +6,8 @@ use std::rc::Rc;
 use shore_base::{Collect, NodeId};
 use shore_lesson::Control;
 use shore_page::state::App;
-use shore_page::state::summary::racks::{self, Rack};
-use shore_sim::{Action, NodeAction};
+use shore_page::state::summary::zones::{self, Site};
+use shore_sim::{Action, LinkEnd, NodeAction};
 use shore_view::message::{EventEntry, MachineMetrics, Node, NodeState, Subject};
 use shore_view::text;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
@@ -18,7 +18,7 @@ use super::{Sheet, events, facts, host};
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::elements::anchored_button;
 use crate::ui::faults::{FaultMenus, FaultProps};
-use crate::ui::stage::rack::on_all;
+use crate::ui::stage::zone::{zone_buttons, zone_choice};
 
 pub fn node(app: &App, id: i32) -> Html {
     let Some(node) = app.screen.node(id) else { return Html::default() };
@@ -61,9 +61,11 @@ pub fn node(app: &App, id: i32) -> Html {
 
     rows.push(("Date and time", text::timestamp(app.screen.clock.wall_millis)));
     let events = events::latest(app, &Subject::Node(id, node.name().into()));
-    let racks = racks::of(&app.screen);
+    let is_own = |site: &Site| site.zone.as_ref().map(|zone| &zone.name) == node.zone.as_ref();
+    let site = zones::sites(&app.screen).into_iter().find(is_own);
+    let zones = app.screen.zone_names();
     let faults = FaultProps::new(node, &app.screen, false);
-    html! { <NodePanel node={node.clone()} {figures} {rows} {events} {faults} {racks} /> }
+    html! { <NodePanel node={node.clone()} {figures} {rows} {events} {faults} {site} {zones} /> }
 }
 
 fn machine_figures(machine: &MachineMetrics) -> Vec<KeyFigure> {
@@ -86,7 +88,8 @@ struct NodeProps {
     rows: Vec<(&'static str, String)>,
     events: Vec<Rc<EventEntry>>,
     faults: FaultProps,
-    racks: Vec<Rack>,
+    site: Option<Site>,
+    zones: Vec<Rc<str>>,
 }
 
 #[component]
@@ -122,7 +125,9 @@ fn NodePanel(props: &NodeProps) -> Html {
                 { unfolded("Host", &node.faults.text(), host::repairs(&ui, node)) }
             }
             if node.is_broker {
-                { folded("Rack", node.rack.as_deref().unwrap_or("none"), rack_controls(&ui, props)) }
+                { folded("Zone (rack)", node.zone.as_deref().unwrap_or("none"), rack_controls(&ui, props)) }
+            } else {
+                { zone_choice(&ui, LinkEnd::Node(NodeId(node.id)), node.zone.as_ref(), &props.zones) }
             }
             { folded("Details", "", facts(&props.rows)) }
             { events::list(&props.events) }
@@ -168,7 +173,7 @@ const SUGGESTED_RACKS: [&str; 3] = ["a", "b", "c"];
 
 fn rack_controls(ui: &Ui, props: &NodeProps) -> Html {
     let id = NodeId(props.node.id);
-    let current = props.node.rack.as_deref();
+    let current = props.node.zone.as_deref();
     let onchange = {
         let ui = ui.clone();
         Callback::from(move |event: Event| {
@@ -176,10 +181,7 @@ fn rack_controls(ui: &Ui, props: &NodeProps) -> Html {
             ui.command(Action::Node(id, NodeAction::SetRack { rack }));
         })
     };
-    let racks: BTreeSet<&str> =
-        props.racks.iter().filter_map(|rack| rack.name.as_deref()).chain(SUGGESTED_RACKS).collect_set();
-    let own_rack = props.racks.iter().find(|rack| rack.name == props.node.rack);
-    let [up, down] = [false, true].map(|are_down| own_rack.map(|rack| rack.broker_ids(are_down)).unwrap_or_default());
+    let racks: BTreeSet<&str> = props.zones.iter().map(|zone| &**zone).chain(SUGGESTED_RACKS).collect_set();
     html! {
         <>
             <label class="field"><span>{ "Rack" }</span>
@@ -193,15 +195,10 @@ fn rack_controls(ui: &Ui, props: &NodeProps) -> Html {
                     { "The broker restarts to read broker.rack. New topics spread their replicas over the racks." }
                 </small>
             </label>
-            if let Some(rack) = current {
-                <div class="actions">
-                    <button data-anchor="control:kill-rack" class="button danger" hidden={up.is_empty()}
-                        onclick={on_all(ui, &up, NodeAction::Kill)}>
-                        { format!("Kill rack {rack}") }
-                    </button>
-                    <button class="button" hidden={down.is_empty()} onclick={on_all(ui, &down, NodeAction::Start)}>
-                        { format!("Start rack {rack}") }
-                    </button>
+            if let Some(site @ Site { zone: Some(zone), .. }) = &props.site {
+                <div class="actions" data-anchor="control:kill-rack">
+                    <span class="small muted">{ format!("All of zone {}:", zone.name) }</span>
+                    { zone_buttons(ui, site, zone, "button") }
                 </div>
             }
         </>

@@ -13,19 +13,22 @@ use super::{Sheet, facts};
 use crate::ui::context::use_ui;
 use crate::ui::elements::{anchored_button, since_reload};
 use crate::ui::stage::RateControl;
+use crate::ui::stage::zone::zone_choice;
 use crate::ui::{code, live};
 
 pub fn producer(app: &App, name: &str) -> Html {
     let Some(producer) = app.screen.producers.iter().find(|producer| &*producer.name == name) else {
         return Html::default();
     };
-    html! { <ProducerPanel producer={producer.clone()} client={app.screen.client(name)} /> }
+    let zones = app.screen.zone_names();
+    html! { <ProducerPanel producer={producer.clone()} client={app.screen.client(name)} {zones} /> }
 }
 
 #[derive(PartialEq, Properties)]
 struct ProducerProps {
     producer: Rc<Producer>,
     client: Option<Rc<ClientSpec>>,
+    zones: Vec<Rc<str>>,
 }
 
 #[component]
@@ -89,6 +92,9 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
                 <p class="small" role="status">{ "The new settings apply when the waiting records have been sent." }</p>
             }
             <RateControl producer={producer.clone()} />
+            if spec.is_some() {
+                { zone_choice(&ui, LinkEnd::Client(producer.name.to_string()), producer.zone.as_ref(), &props.zones) }
+            }
             <div class="actions">
                 if spec.is_some() {
                     { anchored_button("control:settings", "Settings", open_settings) }

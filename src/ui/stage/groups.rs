@@ -219,6 +219,7 @@ fn MemberCard(props: &MemberProps) -> Html {
                 { live::clients::card_lines(client, &member.access) }
             } else {
                 { client_access(&member.access) }
+                { super::zone::zone_line(member.zone.as_ref()) }
             }
             if let Some(error) = &member.last_error {
                 <p class="small failing">{ error.clone() }</p>

@@ -6,13 +6,13 @@ pub mod member_grid;
 mod overview;
 mod partition_row;
 mod producers;
-pub mod rack;
 pub mod rebalance;
 mod registry;
 mod replica;
 pub mod send_form;
 pub mod share_group;
 mod topic_list;
+pub mod zone;
 
 use std::rc::Rc;
 
@@ -33,6 +33,7 @@ use self::topic_list::{other_groups, other_producers, topic_list};
 use super::context::{Ui, use_ui};
 use super::learn::TermButton;
 use super::live::source;
+use super::measure::use_size;
 use super::motion::Motion;
 
 #[derive(PartialEq, Properties)]
@@ -49,6 +50,9 @@ pub struct StageProps {
 
 /// With more consumers on a crowded stage, their groups are folded.
 const MAX_UNFOLDED_MEMBERS: usize = 6;
+
+/// On a narrower stage, the clients stay in their columns.
+const MIN_BANDS_WIDTH: f64 = 1_000.0;
 
 #[component]
 pub fn Stage(props: &StageProps) -> Html {
@@ -71,7 +75,13 @@ pub fn Stage(props: &StageProps) -> Html {
     // The producer behind the form and the dialog has no topic.
     let has_card =
         |producer: &Producer| !ui.guide.is_limited || !producer.topic.is_empty() || producer.belongs_to_program();
-    let producers: Vec<_> = screen.producers.iter().filter(|producer| has_card(producer)).collect();
+    let (width, _) = use_size(&stage);
+    let has_bands = width >= MIN_BANDS_WIDTH && excerpt.is_none() && !has_rows && can_have_bands(screen, &ui);
+    let is_in_band = |zone: &Option<Rc<str>>| has_bands && zone.is_some();
+    let producers: Vec<_> = screen.producers.iter().filter(|it| has_card(it) && !is_in_band(&it.zone)).collect();
+    let has_own_card =
+        |group: &&Rc<Group>| group.members.is_empty() || !group.members.iter().all(|it| is_in_band(&it.zone));
+    let groups = screen.groups.iter().filter(has_own_card);
     let last_sent = screen.producers.iter().find_map(|producer| producer.last_sent.as_ref());
     let shows_transactions = !screen.transactions.is_empty() && (!ui.guide.is_limited || ui.guide.is_incident);
     let member_count: usize = screen.groups.iter().map(|group| group.members.len()).sum();
@@ -91,6 +101,7 @@ pub fn Stage(props: &StageProps) -> Html {
         "stage",
         excerpt.is_some().then_some("with-list"),
         has_rows.then_some("with-rows"),
+        has_bands.then_some("with-bands"),
         is_crowded.then_some("crowded"),
         has_no_producers.then_some("no-producers"),
         has_no_consumers.then_some("no-consumers"),
@@ -114,17 +125,24 @@ pub fn Stage(props: &StageProps) -> Html {
             </div>
             <ClusterMatrix screen={screen.clone()} selection={props.selection.clone()}
                 show_internal={props.show_internal} running={props.running} tapes={props.tapes.clone()}
-                jumps={props.jumps} listed_topic={excerpt.as_ref().map(|excerpt| excerpt.selected.clone())} />
+                jumps={props.jumps} {has_bands}
+                listed_topic={excerpt.as_ref().map(|excerpt| excerpt.selected.clone())} />
             <div class="column clients consumers">
                 <header><h2><TermButton term="Consumer" label="Consumers" /></h2></header>
                 <div class="cards">
-                    <>{ for screen.groups.iter().map(|group| group_card(&ui, props, group, are_groups_foldable)) }</>
+                    <>{ for groups.map(|group| group_card(&ui, props, group, are_groups_foldable)) }</>
                 </div>
                 if let Some(excerpt) = &excerpt { { other_groups(&ui, &props.screen, &excerpt.other_groups) } }
             </div>
             <canvas class="motion" ref={canvas} aria-hidden="true"></canvas>
         </div>
     }
+}
+
+/// The texts of a lesson point at the full cards of its clients, and real clients have no zones.
+fn can_have_bands(screen: &Screen, ui: &Ui) -> bool {
+    let has_zones = screen.zones.len() > 1 && screen.brokers().all(|broker| broker.zone.is_some());
+    has_zones && !ui.guide.is_limited && source().sees_inside_clients()
 }
 
 /// The cards of all clients, for a figure that is about them.

@@ -73,6 +73,7 @@ fn simulated_state(ui: &Ui, producer: &Rc<Producer>) -> Html {
     html! {
         <>
             { client_access(&producer.access) }
+            { super::zone::zone_line(producer.zone.as_ref()) }
             { burst(producer) }
             { record_counts(ui, producer) }
             { buffer_state(producer) }

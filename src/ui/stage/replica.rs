@@ -30,6 +30,8 @@ pub struct ConsumerPosition {
     /// The member's position in its group, which decides its colour.
     pub index: usize,
     pub name: Rc<str>,
+    /// The follower from which the member fetches.
+    pub read_replica: Option<i32>,
 }
 
 #[derive(PartialEq, Properties)]
@@ -49,6 +51,8 @@ pub struct ReplicaProps {
     pub selected: Option<i64>,
     /// Too many records arrive to slide the batches.
     pub is_busy: bool,
+    /// It then matters which replica a consumer reads.
+    pub has_zones: bool,
 }
 
 #[component]
@@ -89,6 +93,7 @@ pub fn ReplicaCell(props: &ReplicaProps) -> Html {
             <div {class} {style} data-anchor={anchor} title={format!("{name}: {status_text}")} role="group"
                 aria-label={label} tabindex="-1" {onkeydown} {onclick}>
                 <i></i>
+                { readers(props) }
             </div>
         };
     };
@@ -128,8 +133,23 @@ pub fn ReplicaCell(props: &ReplicaProps) -> Html {
                         <span class="far">{ "\u{2039}" }</span>
                     }
                 </div>
+                { readers(props) }
             }
         </div>
+    }
+}
+
+/// The consumers of a replica that has no room for their positions.
+fn readers(props: &ReplicaProps) -> Html {
+    if !props.has_zones || props.consumers.is_empty() {
+        return Html::default();
+    }
+    let names: Vec<&str> = props.consumers.iter().map(|consumer| &*consumer.name).collect();
+    let label = format!("Read by {}", names.join(", "));
+    html! {
+        <span class="readers" role="img" aria-label={label.clone()} title={label}>
+            { for props.consumers.iter().map(|it| html! { <b class={classes!("mark", member_color(it.index))}></b> }) }
+        </span>
     }
 }
 

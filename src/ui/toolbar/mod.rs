@@ -41,6 +41,7 @@ pub fn toolbar(ui: &Ui, app: &App) -> Html {
                 <Actions has_tasks={app.lesson.is_some()} is_editor_open={app.is_editor_open}
                     has_code={app.has_code() || app.runs_client_program()}
                     is_sandbox={app.flow.is_stored} has_several_brokers={screen.brokers().count() > 1}
+                    has_zones={screen.zones.len() > 1}
                     new_application={app.flow.unused_application_id()} />
             }
         </section>
@@ -104,6 +105,7 @@ struct ActionsProps {
     is_editor_open: bool,
     is_sandbox: bool,
     has_several_brokers: bool,
+    has_zones: bool,
     new_application: Rc<str>,
 }
 
@@ -196,11 +198,14 @@ fn cluster_menu(ui: &Ui, props: &ActionsProps) -> Vec<Vec<MenuItem>> {
     let mut groups = vec![runs];
     if props.has_several_brokers {
         let spread = ui.on_command(Action::Admin(AdminAction::SpreadPartitions));
-        groups.push(vec![
-            MenuItem::new("Assign racks", icons::SPLIT, ui.on_open(Dialog::AssignRacks)),
+        let latency = MenuItem::new("Latency between zones", icons::SPLIT, ui.on_open(Dialog::ZoneLatency));
+        let mut items = vec![
+            MenuItem::new("Assign zones", icons::SPLIT, ui.on_open(Dialog::AssignRacks)),
             MenuItem::new("Spread replicas", icons::SPREAD, spread),
             MenuItem::new("Rolling restart", icons::BROKER, ui.on_open(Dialog::RollingRestart)),
-        ]);
+        ];
+        items.extend(props.has_zones.then_some(latency));
+        groups.push(items);
     }
     if !browser::is_embedded() {
         groups.push(vec![MenuItem::new("Export for shore serve", icons::STORAGE, ui.on_command(Command::Export))]);

@@ -11,7 +11,7 @@ from confluent_kafka import Consumer, Producer
 
 settings = {"bootstrap.servers": os.environ["BOOTSTRAP"]}
 producer = Producer(settings)
-consumer = Consumer({**settings, "group.id": "billing"})
+consumer = Consumer({**settings, "group.id": "billing", "client.rack": os.environ.get("RACK", "")})
 consumer.subscribe(["orders"])
 print("ready", flush=True)
 start = time.monotonic()

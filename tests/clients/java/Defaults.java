@@ -22,6 +22,7 @@ public class Defaults {
     static void consume(Map<String, Object> common) {
         var settings = new HashMap<>(common);
         settings.put("group.id", "billing");
+        settings.put("client.rack", System.getenv().getOrDefault("RACK", ""));
         var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
         consumer.subscribe(List.of("orders"));
         while (true) consumer.poll(Duration.ofMillis(100));

@@ -505,7 +505,7 @@ pub(crate) const BROKER_CONFIGS: &[BrokerConfig] = &[
         "How often high watermarks are written to disk."),
     fixed("replica.lag.time.max.ms", Long, Some("30000"), Used, Any,
         "How long a follower may lag behind before it is out of sync."),
-    fixed("replica.selector.class", Text, None, Ignored, Any,
+    fixed("replica.selector.class", Text, None, Used, Any,
         "The class that chooses the replica that a consumer reads from."),
     fixed("replica.socket.receive.buffer.bytes", Int, Some("65536"), Ignored, Any,
         "The socket receive buffer of a follower; -1 uses the system's default."),

@@ -6,6 +6,12 @@ use shore_base::Collect;
 use super::check::{check_kind, check_value};
 use super::{BrokerConfig, Dynamic, Kind, Settings, TOPIC_CONFIGS, TopicConfig, check_topic_configs, topic_value};
 
+/// The config that names the class which chooses a replica for each consumer.
+pub const SELECTOR_CONFIG: &str = "replica.selector.class";
+
+/// The value of that config which lets consumers fetch from followers.
+pub const RACK_AWARE_SELECTOR: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
+
 /// The value of `authorizer.class.name` that turns ACLs on.
 pub const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 /// Apache Kafka's authorizer reads this config itself, so DescribeConfigs does not know it.
@@ -201,6 +207,9 @@ fn check_supported(settings: &Settings) -> Result<(), String> {
         return Err(unknown_inter_broker_listener("PLAINTEXT"));
     }
     let reject = |name: &str, message: &str| Err(format!("{name} cannot be {}: {message}", text(name)));
+    if !["", RACK_AWARE_SELECTOR].contains(&text(SELECTOR_CONFIG)) {
+        return reject(SELECTOR_CONFIG, &format!("the only selector is {RACK_AWARE_SELECTOR}"));
+    }
     if !["", STANDARD_AUTHORIZER].contains(&text("authorizer.class.name")) {
         return reject("authorizer.class.name", &format!("the only authorizer is {STANDARD_AUTHORIZER}"));
     }
@@ -311,6 +320,12 @@ mod tests {
                 "org.example.Acls",
                 "authorizer.class.name cannot be org.example.Acls: the only authorizer is \
                  org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            ),
+            (
+                "replica.selector.class",
+                "org.example.Nearest",
+                "replica.selector.class cannot be org.example.Nearest: the only selector is \
+                 org.apache.kafka.common.replica.RackAwareReplicaSelector",
             ),
             (
                 "process.roles",

@@ -10,7 +10,7 @@ pub(crate) mod dynamic;
 mod group;
 mod topic;
 
-pub use check_broker::STANDARD_AUTHORIZER;
+pub use check_broker::{RACK_AWARE_SELECTOR, SELECTOR_CONFIG, STANDARD_AUTHORIZER};
 pub(crate) use check_broker::{super_users, unknown_inter_broker_listener};
 
 use shore_base::Collect;

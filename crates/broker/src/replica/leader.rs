@@ -169,6 +169,15 @@ impl Leadership {
         self.followers.iter().map(|(&id, follower)| FollowerView { id, caught_up_at: follower.caught_up_at })
     }
 
+    /// The most up-to-date of the in-sync followers that are candidates and whose logs cover an offset.
+    pub fn best_follower_with(&self, offset: i64, is_candidate: impl Fn(i32) -> bool) -> Option<i32> {
+        let can_serve = |(id, follower): &(&i32, &Follower)| {
+            self.isr.contains(id) && (follower.log_start..=follower.end_offset).contains(&offset) && is_candidate(**id)
+        };
+        let rank = |(id, follower): &(&i32, &Follower)| (follower.end_offset, follower.caught_up_at, **id);
+        self.followers.iter().filter(can_serve).max_by_key(rank).map(|(id, _)| *id)
+    }
+
     /// The in-sync replicas that the controller has to confirm, each with the epoch of its broker. Sorted, which
     /// matches the iteration order of Apache Kafka's sets for small ids.
     pub fn pending(&self) -> Option<BTreeMap<i32, i64>> {

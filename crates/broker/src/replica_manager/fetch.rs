@@ -14,6 +14,7 @@ use shore_wire::message_set::{DownConvertError, down_convert};
 use shore_wire::messages::FetchRequest;
 
 use super::ReplicaManager;
+use super::read_replica::{ConsumerLocation, preferred_follower};
 use super::repair::record_blocked_fetch;
 use crate::env::{Env, LoadFor, Timer};
 use crate::event::Event;
@@ -63,6 +64,8 @@ pub(super) struct ParkedFetch {
     has_recorded_progress: bool,
     /// `None` for a follower.
     quota: Option<ClientQuota>,
+    /// The rack of a consumer, if the broker has a replica selector.
+    rack: Option<String>,
 }
 
 impl ParkedFetch {
@@ -108,7 +111,9 @@ impl ReplicaManager {
         if !access.allows(Operation::ClusterAction, Resource::CLUSTER) {
             session.revoke_follower();
         }
+        let may_redirect = self.has_replica_selector && replica.0 < 0 && !request.rack_id.is_empty();
         let parked = ParkedFetch {
+            rack: may_redirect.then(|| request.rack_id.as_str().to_owned()),
             session,
             read_committed: request.isolation_level == 1,
             replica,
@@ -345,7 +350,7 @@ impl ReplicaManager {
             let is_first = bytes == 0 && parked.ctx.api_version >= OVERSIZED_BATCH_VERSION && !is_held_back;
             ids.push(partition.ok().map(|partition| partition.id));
             let result = match partition {
-                Ok(partition) => match read_partition(partition, requested, parked, limit, is_first) {
+                Ok(partition) => match read_partition(env, partition, requested, parked, limit, is_first) {
                     Ok((result, counted_bytes)) => {
                         remaining_bytes = if counted_bytes > 0 {
                             remaining_bytes.saturating_sub_unsigned(counted_bytes).max(0)
@@ -378,7 +383,8 @@ impl ReplicaManager {
             };
             bytes += record_bytes(&result);
             is_urgent |= (result.error != ErrorCode::None && failed_topic_rank(&result) == 0)
-                || result.diverging_epoch.is_some();
+                || result.diverging_epoch.is_some()
+                || result.preferred_read_replica >= 0;
             results.push(result);
         }
         if loads.is_empty() {
@@ -546,6 +552,7 @@ fn convert_to_message_set(result: &mut FetchedPartition, requested: &RequestedPa
 /// how many bytes count for the limit: Kafka cuts within a batch, so a partition with more records uses up its whole
 /// limit. `Err` has the ranges that must be loaded first; a Kafka error is an `Ok` with an error code.
 fn read_partition(
+    env: &Env,
     partition: &Partition,
     requested: &RequestedPartition,
     parked: &ParkedFetch,
@@ -591,6 +598,10 @@ fn read_partition(
         aborted_transactions: parked.read_committed.then(Vec::new),
         ..FetchedPartition::default()
     };
+    let consumer = parked.rack.as_deref().map(|rack| ConsumerLocation { rack, listener: &parked.ctx.session.listener });
+    if let Some(follower) = consumer.and_then(|it| preferred_follower(env, partition, it, requested.fetch_offset)) {
+        return Ok((FetchedPartition { preferred_read_replica: follower, aborted_transactions: None, ..result }, 0));
+    }
     if requested.last_fetched_epoch >= 0 {
         let (epoch, end_offset) = log.end_offset_for_epoch(epoch_to_compare(log, requested));
         if epoch < 0 {

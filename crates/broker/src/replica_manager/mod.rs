@@ -28,6 +28,7 @@ mod high_watermark;
 mod in_sync;
 mod leadership;
 mod loads;
+mod read_replica;
 mod recovery;
 mod repair;
 mod replicas;
@@ -74,6 +75,8 @@ pub(crate) struct ReplicaManager {
     config: ReplicationConfig,
     /// The size limit of a fetch response.
     pub max_fetch_bytes: i32,
+    /// Whether `replica.selector.class` is set.
+    has_replica_selector: bool,
     /// Partitions whose logs are being recovered.
     opening: BTreeMap<PartitionId, Recovery>,
     /// Whether a load for `opening` is in flight.
@@ -112,6 +115,7 @@ impl ReplicaManager {
             sessions: FetchSessions::new(session_slots, random),
             config: ReplicationConfig::new(&env.settings),
             max_fetch_bytes: retention::max_fetch_bytes(env),
+            has_replica_selector: env.settings.string("replica.selector.class").is_some_and(|name| !name.is_empty()),
             opening: BTreeMap::new(),
             is_recovering: false,
             reopening: BTreeMap::new(),

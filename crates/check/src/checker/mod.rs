@@ -9,8 +9,9 @@ mod transaction_logs;
 mod transactions;
 mod wire;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::sync::Arc;
 
 use core::time::Duration;
 use shore_base::{ConnId, Instant, NodeId, SmallMap, Uuid, WallTime};
@@ -52,6 +53,8 @@ pub struct Checker {
     /// The node of each client connection. Requests between nodes are not checked.
     connections: SmallMap<ConnId, NodeId>,
     nodes: SmallMap<NodeId, NodeChecker>,
+    /// The highest high watermark that any leader of each partition has had.
+    committed: BTreeMap<(Arc<str>, i32), i64>,
     /// The clocks that have drifted.
     clocks: SmallMap<NodeId, NodeClock>,
     /// Whether any node has opened a log again, after a restart or to truncate it.
@@ -242,9 +245,25 @@ impl Checker {
         self.report(at, broken);
     }
 
+    fn record_commit(&mut self, topic: &Arc<str>, partition: i32, high_watermark: i64) {
+        let committed = self.committed.entry((topic.clone(), partition)).or_default();
+        *committed = high_watermark.max(*committed);
+    }
+
+    /// A follower knows only an older high watermark, so this compares with those of the leaders.
+    fn check_fetch(&self, node: NodeId, topic: &Arc<str>, partition: i32, end: i64) -> Option<BrokenInvariant> {
+        let committed = self.committed.get(&(topic.clone(), partition)).copied().unwrap_or(0);
+        (end > committed).then(|| {
+            let details =
+                format!("broker {node} has served {topic}-{partition} up to {end}; it is committed up to {committed}");
+            ("no consumer gets a record above the high watermark", details)
+        })
+    }
+
     fn observe_node(&mut self, node: NodeId, at: Instant, cause: Option<EventId>, event: &NodeEvent) {
         match event {
             NodeEvent::BecameLeader { topic, partition, leader_epoch, start_offset, high_watermark } => {
+                self.record_commit(topic, *partition, *high_watermark);
                 let topic_partition = (topic.to_string(), *partition);
                 if is_internal(topic) {
                     self.wire.on_coordinator_elected(node, topic_partition.clone(), *leader_epoch);
@@ -264,8 +283,13 @@ impl Checker {
                 self.node(node).remove_partition(topic, *partition);
             }
             NodeEvent::HighWatermarkMoved { topic, partition, from, to } => {
+                self.record_commit(topic, *partition, *to);
                 self.wire.broker(node).record_high_watermark(topic, *partition, *to);
                 let broken = self.node(node).check_high_watermark(topic, *partition, *from, *to);
+                self.report(at, broken);
+            }
+            NodeEvent::Fetched { topic, partition, offsets, .. } => {
+                let broken = self.check_fetch(node, topic, *partition, offsets.end);
                 self.report(at, broken);
             }
             NodeEvent::LogStartMoved { topic, partition, from, to } => {

@@ -27,7 +27,9 @@ use shore_broker::event::Event as NodeEvent;
 use shore_broker::view::{LogView, NodeView, PartitionView, TopicView};
 use shore_ledger::WithLedger;
 use shore_sim::snapshot::NodeState;
-use shore_sim::{Action, Disk, DiskModel, Event, EventKind, FaultAction, LinkAction, LinkEnd, NodeAction, World};
+use shore_sim::{
+    Action, Disk, DiskModel, Event, EventKind, FaultAction, LinkAction, LinkEnd, NodeAction, World, ZoneAction,
+};
 
 use crate::auditor::Auditor;
 use crate::checker::BrokenInvariant;
@@ -348,6 +350,9 @@ impl Run {
             {
                 self.take_step(&FaultStep::Act(Action::Link(repair)))?;
             }
+        }
+        for zone in self.world.zone_snapshots().into_iter().filter(|zone| zone.is_isolated) {
+            self.act(Action::Zone(ZoneAction::Reconnect { zone: zone.name.to_string() }))?;
         }
         self.act(Action::Fault(FaultAction::RemoveRule { name: None }))?;
         for node in self.scenario.setup.nodes() {

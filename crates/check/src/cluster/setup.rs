@@ -2,10 +2,12 @@
 
 use core::time::Duration;
 use shore_base::{NodeId, Random};
-use shore_broker::{CONTROLLERS, Durability, NodeConfig};
+use shore_broker::{CONTROLLERS, Durability, NodeConfig, RACK_AWARE_SELECTOR, SELECTOR_CONFIG};
 use shore_client::Isolation;
 use shore_sim::testing::{cluster_config, node_config};
-use shore_sim::{Action, ConsumerSpec, Generator, NodeAction, ProcessorSpec, ProducerSpec, Rate, TransactionSpec};
+use shore_sim::{
+    Action, ConsumerSpec, Generator, NodeAction, ProcessorSpec, ProducerSpec, RACK_CONFIG, Rate, TransactionSpec,
+};
 
 use super::workloads::{self, Script};
 use super::{access, modern_groups};
@@ -21,6 +23,7 @@ pub(super) const CHANGING: &str = "changing";
 pub(super) const PARTITIONS: i32 = 3;
 /// The clients that run from the start.
 pub(super) const CLIENTS: [&str; 6] = ["north", "south", "bank", "copier", "one", "two"];
+pub(super) const ZONES: [&str; 3] = ["a", "b", "c"];
 pub(super) const SINGLE_NODE: NodeId = NodeId(1);
 /// The value of `offsets.retention.minutes` with which offsets expire during a run.
 pub(super) const SHORT_OFFSETS_RETENTION: Duration = Duration::from_secs(60);
@@ -36,6 +39,8 @@ pub(super) struct Setup {
     pub session_timeout: Duration,
     pub has_changing_topic: bool,
     pub has_modern_groups: bool,
+    /// Whether the brokers have racks from the start, and consumers fetch from followers.
+    pub has_zones: bool,
     /// Whether the nodes have SASL and an authorizer.
     pub is_secured: bool,
     pub has_short_offsets_retention: bool,
@@ -101,8 +106,13 @@ impl Setup {
             configs.extend(access::CONFIGS);
             configs.push(("connections.max.reauth.ms", one_of(security, &["0", "6000"])));
         }
+        let has_zones = Random::stream(seed, "has zones").percent(30);
+        if has_zones {
+            configs.push((SELECTOR_CONFIG, RACK_AWARE_SELECTOR));
+        }
         Self {
             seed,
+            has_zones,
             is_secured,
             has_changing_topic,
             has_modern_groups,
@@ -149,6 +159,7 @@ impl Setup {
             seed,
             has_changing_topic: false,
             has_modern_groups: false,
+            has_zones: false,
             is_secured: false,
             has_short_offsets_retention,
             workloads,
@@ -196,6 +207,9 @@ impl Setup {
             let configs = &mut node.static_configs;
             configs.extend(self.configs.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())));
             configs.insert("broker.session.timeout.ms".to_owned(), self.session_timeout.as_millis().to_string());
+            if self.has_zones && self.brokers.contains(&node.node_id) {
+                configs.insert(RACK_CONFIG.to_owned(), ZONES[(node.node_id.0 - 1) as usize % ZONES.len()].to_owned());
+            }
             node.memory_ceiling_bytes = self.memory_ceiling_bytes;
             node.cache_bytes = self.cache_bytes.unwrap_or(node.cache_bytes);
         }
@@ -229,6 +243,7 @@ impl Setup {
             auto_commit: Some(Duration::from_millis(500)),
             session_timeout: timeout,
             isolation: Isolation::ReadCommitted,
+            is_rack_aware: self.has_zones,
             ..ConsumerSpec::new(name, "readers", SOURCE)
         };
         let mut clients = vec![

@@ -13,7 +13,7 @@ use shore_sim::{Action, AdminAction, LinkAction, LinkEnd, NodeAction, Speed};
 use super::access::{Intrusion, VAULT};
 use super::registry::RegistryRequest;
 use super::requests::Request;
-use super::setup::{CHANGING, CLIENTS, COPY, PARTITIONS, SINGLE_NODE, SOURCE, Setup, one_of, shuffle};
+use super::setup::{CHANGING, CLIENTS, COPY, PARTITIONS, SINGLE_NODE, SOURCE, Setup, ZONES, one_of, shuffle};
 use crate::checker::modern_groups::MIXED_GROUP;
 
 /// All faults begin within this time.
@@ -23,7 +23,7 @@ pub(super) const TIME_WITH_FAULTS: Duration = Duration::from_secs(25);
 type Kind = (&'static str, u64, u64, fn(&mut Swarm<'_>));
 
 /// Later kinds are aimed at the faults of earlier ones.
-const KINDS: [Kind; 35] = [
+const KINDS: [Kind; 37] = [
     ("bursts", 70, 6, |swarm| swarm.burst()),
     ("crashes", 45, 5, |swarm| swarm.crash()),
     ("stops", 30, 4, |swarm| swarm.stop()),
@@ -59,6 +59,8 @@ const KINDS: [Kind; 35] = [
     ("changing ACLs", 70, 8, |swarm| swarm.change_acl()),
     ("changing users", 30, 2, |swarm| swarm.change_user()),
     ("elections after a downgrade", 25, 1, |swarm| swarm.elect_after_downgrade()),
+    ("isolated zones", 50, 2, |swarm| swarm.isolate_zone()),
+    ("moves between zones", 50, 4, |swarm| swarm.change_zones()),
 ];
 
 /// A single node has fewer kinds of faults, so each is more frequent. It crashes only if its records survive a crash.
@@ -495,8 +497,31 @@ impl Swarm<'_> {
 
     fn set_rack(&mut self) {
         let (node, at) = self.aim(&self.setup.brokers);
-        let rack = self.pick(&["a", "b", "c"]);
+        let rack = self.pick(&ZONES);
         self.act_line(at, &format!("set-rack node={node} rack={rack}"));
+    }
+
+    /// The consumers of the zone still reach its followers, which fall behind.
+    fn isolate_zone(&mut self) {
+        if !self.setup.has_zones {
+            return;
+        }
+        let (node, time) = self.fault(&self.setup.brokers);
+        let zone = ZONES[(node.0 - 1) as usize % ZONES.len()];
+        self.act_line(time.start, &format!("isolate-zone zone={zone}"));
+        self.act_line(time.end, &format!("reconnect-zone zone={zone}"));
+    }
+
+    fn change_zones(&mut self) {
+        if !self.setup.has_zones {
+            return;
+        }
+        let (_, at) = self.aim(&self.setup.brokers);
+        let client = self.pick(&CLIENTS);
+        let zone = self.pick(&ZONES[..2]);
+        let millis = 1 + self.random.below(30);
+        self.act_line(at, &format!("set-zone of={client} zone={zone}"));
+        self.act_line(at, &format!("set-zone-latency latency={millis}ms"));
     }
 
     /// An action that must not disturb the clients for long.
@@ -680,6 +705,7 @@ mod tests {
             &["restart-connect-worker", "delete-connector", "append-line"],
             "transcripts test the requests and the files behind them",
         ),
+        (&["kill-zone", "start-zone"], "they consist of kill-node and start-node, and end and add clients"),
         (&["configure-nodes"], "`setup` gives the nodes their configs"),
         (&["advertise"], "it consists of a restart and of links that are cut for clients"),
         (&["send"], "it is a Produce request like those of the simulated producers"),

@@ -12,9 +12,10 @@ use shore_wire::messages::fetch_response::PartitionData;
 use shore_wire::messages::{FetchRequest, FetchResponse, StrBytes};
 
 use super::fetch_session::{FetchPosition, TopicKeys};
-use super::position::Position;
+use super::group::Membership;
+use super::position::{Position, ReadReplica};
 use super::records::read_partition;
-use super::{Consumer, ConsumerEvent, Isolation, Purpose, Records};
+use super::{Consumer, ConsumerEvent, GroupProtocol, Isolation, Purpose, Records};
 use crate::cluster::TopicPartition;
 use crate::error::{ClientError, is_stale_metadata};
 use crate::network::{Target, decode};
@@ -25,27 +26,32 @@ const MAX_RESPONSE_MEMORY: usize = 128 << 20;
 
 impl Consumer {
     pub(super) fn pump_fetches(&mut self) {
-        let mut by_leader: BTreeMap<i32, Vec<(TopicPartition, FetchPosition)>> = BTreeMap::new();
+        let mut by_node: BTreeMap<i32, Vec<(TopicPartition, FetchPosition)>> = BTreeMap::new();
         let mut busy: BTreeSet<i32> = BTreeSet::new();
-        for (tp, partition_state) in &self.partitions {
+        for (tp, partition_state) in &mut self.partitions {
             let Position::Fetching { fetch, not_before, .. } = partition_state.state else { continue };
             let Some(partition) = self.network.cluster.leader(&tp.topic, tp.partition) else {
                 self.network.refresh_metadata();
                 continue;
             };
-            if self.sessions.by_node.get(&partition.leader).is_some_and(|session| session.in_flight) {
+            partition_state.read_replica.take_if(|replica| {
+                let is_online = self.network.cluster.brokers.contains_key(&replica.node);
+                !is_online || replica.leader_epoch != partition.leader_epoch || replica.expires_at <= self.now
+            });
+            let node = partition_state.read_replica.map_or(partition.leader, |replica| replica.node);
+            if self.sessions.by_node.get(&node).is_some_and(|session| session.in_flight) {
                 continue;
             }
             if partition_state.has_records() {
                 // Like Java's consumer since 4.0: fetch from a broker only when all its records are used, so that its
                 // session stays stable.
-                busy.insert(partition.leader);
+                busy.insert(node);
             } else if !partition_state.paused && not_before <= self.now && partition_state.buffer.is_empty() {
                 let position = FetchPosition { offset: fetch, leader_epoch: partition.leader_epoch };
-                by_leader.entry(partition.leader).or_default().push((tp.clone(), position));
+                by_node.entry(node).or_default().push((tp.clone(), position));
             }
         }
-        for (node, partitions) in by_leader {
+        for (node, partitions) in by_node {
             if !busy.contains(&node) {
                 self.fetch_from(node, partitions);
             }
@@ -156,7 +162,7 @@ impl Consumer {
         partitions.sort_by_key(|(tp, ..)| Reverse(self.partitions.get(tp).map(|state| state.skipped_responses)));
         let mut room = self.buffer_room().min(MAX_RESPONSE_MEMORY);
         for (tp, fetch, data) in partitions {
-            self.handle_partition(&tp, fetch, data, &mut room);
+            self.handle_partition(node, &tp, fetch, data, &mut room);
         }
         if is_outdated {
             // The session contains a topic whose id is no longer in the metadata. Without a backoff, the consumer would
@@ -165,6 +171,33 @@ impl Consumer {
             session.restart();
             session.not_before = self.now + self.network.backoff(1);
         }
+    }
+
+    /// The next fetches go to the leaders, which may name another follower.
+    pub(super) fn handle_lost_fetch(&mut self, node: i32) {
+        self.sessions.restart(node);
+        for partition_state in self.partitions.values_mut() {
+            partition_state.read_replica.take_if(|replica| replica.node == node);
+        }
+    }
+
+    /// Changes `client.rack`, as a new deployment would. The group and the leaders then choose again.
+    pub fn set_rack(&mut self, rack: &str) {
+        if self.config.rack == rack {
+            return;
+        }
+        rack.clone_into(&mut self.config.rack);
+        for partition_state in self.partitions.values_mut() {
+            partition_state.read_replica = None;
+        }
+        if self.config.protocol == GroupProtocol::Classic && matches!(self.membership, Membership::Stable) {
+            self.rejoin();
+        }
+    }
+
+    /// The broker from which the consumer reads a partition, if that is not the leader.
+    pub fn read_replica(&self, tp: &TopicPartition) -> Option<i32> {
+        Some(self.partitions.get(tp)?.read_replica?.node)
     }
 
     fn handle_fetch_error(&mut self, node: i32, code: i16) {
@@ -181,7 +214,14 @@ impl Consumer {
     }
 
     /// Buffers the fetched records of a partition, or handles its error. Subtracts their memory from `room`.
-    fn handle_partition(&mut self, tp: &TopicPartition, requested: i64, data: PartitionData, room: &mut usize) {
+    fn handle_partition(
+        &mut self,
+        node: i32,
+        tp: &TopicPartition,
+        requested: i64,
+        data: PartitionData,
+        room: &mut usize,
+    ) {
         let backoff = self.network.backoff(1);
         let has_batches = data.records.as_ref().is_some_and(|batches| !batches.is_empty());
         let Some(partition_state) = self.partitions.get_mut(tp) else { return };
@@ -190,8 +230,15 @@ impl Consumer {
             // The owner has changed the position meanwhile.
             return;
         }
+        let leader = self.network.cluster.leader(&tp.topic, tp.partition);
+        let is_from_follower = partition_state.read_replica.is_some() || leader.is_some_and(|it| it.leader != node);
+        if data.error_code != 0 {
+            partition_state.read_replica = None;
+        }
         match ErrorCode::from_code(data.error_code) {
             Some(ErrorCode::None) => {}
+            // A follower may only be behind. The leader knows whether the offset exists.
+            Some(ErrorCode::OffsetOutOfRange) if is_from_follower => return *not_before = self.now + backoff,
             Some(ErrorCode::OffsetOutOfRange) => return self.reset(tp),
             _ => {
                 *not_before = self.now + backoff;
@@ -212,6 +259,17 @@ impl Consumer {
             Isolation::ReadCommitted => data.last_stable_offset,
         });
         partition_state.high_watermark = Some(data.high_watermark);
+        if let Some(leader) = leader.filter(|_| data.preferred_read_replica >= 0) {
+            let node = data.preferred_read_replica;
+            let expires_at = self.now + self.config.client.metadata_max_age;
+            partition_state.read_replica = Some(ReadReplica { node, leader_epoch: leader.leader_epoch, expires_at });
+            // Otherwise the consumer would ask the leader again at once, and get the same response.
+            if !self.network.cluster.brokers.contains_key(&node) {
+                *not_before = self.now + backoff;
+                self.network.refresh_metadata();
+            }
+            return;
+        }
         if has_batches && *room == 0 {
             *not_before = self.now + backoff;
             partition_state.skipped_responses += 1;
@@ -271,7 +329,7 @@ impl Consumer {
     pub(super) fn fetch_wake(&self) -> Option<(Instant, &'static str)> {
         let waits = self.partitions.values().filter_map(|partition_state| match partition_state.state {
             Position::Fetching { not_before, .. } if not_before > self.now => Some(not_before),
-            _ => None,
+            _ => partition_state.read_replica.map(|replica| replica.expires_at).filter(|at| *at > self.now),
         });
         let sessions =
             self.sessions.by_node.values().filter(|session| !session.in_flight).map(|session| session.not_before);

@@ -239,13 +239,16 @@ impl Consumer {
         self.events.push_back(ConsumerEvent::Failed { what, error });
     }
 
-    /// Starts a rebalance if this member leads the group and a topic got new partitions.
+    /// Starts a rebalance if this member leads the group and a topic got new partitions. A leader with a rack also
+    /// does so if the racks of a partition have changed, as in Java.
     pub(super) fn rejoin_for_new_partitions(&mut self) {
-        let Some(counts) = &self.assigned_counts else { return };
-        let cluster = &self.network.cluster;
-        let changed = |topic: &String| {
-            let count = cluster.partition_count(topic);
-            count.is_some() && count != counts.get(topic).copied()
+        let Some(assigned) = &self.assigned_topics else { return };
+        let has_rack = !self.config.rack.is_empty();
+        let changed = |topic: &String| match (self.network.cluster.replica_racks(topic), assigned.get(topic)) {
+            (None, _) => false,
+            (Some(_), None) => true,
+            (Some(now), Some(before)) if has_rack => now != before,
+            (Some(now), Some(before)) => now.len() != before.len(),
         };
         if matches!(self.membership, Membership::Stable) && self.topics.iter().any(changed) {
             self.rejoin();

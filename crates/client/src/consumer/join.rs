@@ -1,7 +1,5 @@
 //! Joins the group: JoinGroup, the assignment if this member leads the group, and SyncGroup.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 use core::time::Duration;
 use shore_base::Collect;
@@ -11,7 +9,7 @@ use shore_wire::messages::join_group_response::JoinGroupResponseMember;
 use shore_wire::messages::sync_group_request::SyncGroupRequestAssignment;
 use shore_wire::messages::{JoinGroupRequest, JoinGroupResponse, StrBytes, SyncGroupRequest, SyncGroupResponse};
 
-use super::assignor::{Assignor, Member};
+use super::assignor::{Assignor, Member, Topics};
 use super::group::Membership;
 use super::owner_assignor::OwnerProtocols;
 use super::protocol::{self, Subscription};
@@ -105,6 +103,7 @@ impl Consumer {
             user_data,
             owned: self.partitions.keys().cloned().collect(),
             generation: self.generation,
+            rack: Some(self.config.rack.clone()).filter(|rack| !rack.is_empty()),
         }
     }
 
@@ -136,7 +135,7 @@ impl Consumer {
         self.protocol = response.protocol_name.map(|name| name.into_string()).unwrap_or_default();
         self.owner_protocols = OwnerProtocols::Unknown;
         if self.leader_id != self.member_id || (version >= 9 && response.skip_assignment) {
-            self.assigned_counts = None;
+            self.assigned_topics = None;
             return self.send_sync(Vec::new());
         }
         if self.has_owner_assignors() {
@@ -164,6 +163,7 @@ impl Consumer {
                 user_data: subscription.user_data,
                 owned: subscription.owned,
                 generation: subscription.generation,
+                rack: subscription.rack.filter(|rack| !rack.is_empty()),
             }
         };
         let members: Vec<Member> = members.iter().map(member).collect();
@@ -178,17 +178,22 @@ impl Consumer {
     pub(super) fn assign_partitions(&mut self) {
         let Membership::Assigning { members, assignor } = &self.membership else { return };
         let cluster = &self.network.cluster;
-        let topics = members.iter().flat_map(|member| &member.topics);
+        let mut topics = members.iter().flat_map(|member| &member.topics);
         if !topics.clone().all(|topic| cluster.topics.contains_key(topic)) {
             self.network.fetch_metadata_if_needed(self.now);
             return;
         }
-        let counts: BTreeMap<String, i32> =
-            topics.filter_map(|topic| Some((topic.clone(), cluster.partition_count(topic)?))).collect_map();
+        let topics = self.topics_to_assign(&mut topics);
         let encode = |(member, partitions): (String, Vec<_>)| (member, protocol::encode_assignment(&partitions));
-        let assignments = assignor.assign(&counts, members).into_iter().map(encode).collect();
-        self.assigned_counts = Some(counts);
+        let assignments = assignor.assign(&topics, members).into_iter().map(encode).collect();
+        self.assigned_topics = Some(topics);
         self.send_sync(assignments);
+    }
+
+    /// The partitions of those topics that exist.
+    pub(super) fn topics_to_assign(&self, names: &mut dyn Iterator<Item = &String>) -> Topics {
+        let partitions = |name: &String| Some((name.clone(), self.network.cluster.replica_racks(name)?.to_vec()));
+        names.collect_set().into_iter().filter_map(partitions).collect_map()
     }
 
     /// Sends SyncGroup. The leader adds the encoded assignment of each member.

@@ -174,7 +174,7 @@ pub struct Consumer {
     /// The last assignment, for the sticky assignor.
     last_assignment: Vec<TopicPartition>,
     /// If this member leads the group: the partition counts for which it made the assignment.
-    assigned_counts: Option<BTreeMap<String, i32>>,
+    assigned_topics: Option<assignor::Topics>,
     next_heartbeat: Instant,
     heartbeat_in_flight: bool,
     commits: Commits,
@@ -234,7 +234,7 @@ impl Consumer {
             modern: ModernAssignment::default(),
             share: Share::default(),
             last_assignment: Vec::new(),
-            assigned_counts: None,
+            assigned_topics: None,
             next_heartbeat: Instant::ZERO,
             heartbeat_in_flight: false,
             commits: Commits::default(),
@@ -609,7 +609,7 @@ impl Consumer {
                 self.mark_coordinator_unknown();
             }
             Purpose::ListOffsets { partitions } => self.reset_later(&partitions),
-            Purpose::Fetch { node, .. } => self.sessions.restart(node),
+            Purpose::Fetch { node, .. } => self.handle_lost_fetch(node),
             Purpose::ShareFetch { node } | Purpose::ShareAcknowledge { node } => {
                 self.end_share_session(node, ErrorCode::NetworkException.code())
             }

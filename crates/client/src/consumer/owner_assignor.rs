@@ -1,7 +1,7 @@
 //! Assignors that the owner implements. The consumer emits an event, and waits for the owner to reply.
 
 use bytes::Bytes;
-use shore_base::{Collect, Instant};
+use shore_base::Instant;
 use shore_wire::messages::join_group_response::JoinGroupResponseMember;
 
 use super::group::Membership;
@@ -29,8 +29,7 @@ impl Consumer {
         self.now = now;
         self.needs_pump = true;
         if generation == self.generation && matches!(self.membership, Membership::OwnerAssigning) {
-            let count = |topic: &String| Some((topic.clone(), self.network.cluster.partition_count(topic)?));
-            self.assigned_counts = Some(self.topics.iter().filter_map(count).collect_map());
+            self.assigned_topics = Some(self.topics_to_assign(&mut self.topics.iter()));
             self.send_sync(assignments);
         }
     }

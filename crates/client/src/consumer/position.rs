@@ -42,6 +42,17 @@ pub(super) struct PartitionState {
     pub committed: Option<i64>,
     /// How many responses in a row had records for which there was no memory.
     pub skipped_responses: u32,
+    pub read_replica: Option<ReadReplica>,
+}
+
+/// The follower to which the leader has sent this consumer (KIP-392).
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ReadReplica {
+    pub node: i32,
+    /// A new leader chooses again.
+    pub leader_epoch: i32,
+    /// The follower does not know whether it is still in sync, so the consumer asks the leader from time to time.
+    pub expires_at: Instant,
 }
 
 impl PartitionState {
@@ -55,6 +66,7 @@ impl PartitionState {
             high_watermark: None,
             committed: None,
             skipped_responses: 0,
+            read_replica: None,
         }
     }
 

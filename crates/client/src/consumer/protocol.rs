@@ -18,11 +18,13 @@ pub struct Subscription {
     pub owned: Vec<TopicPartition>,
     /// The generation in which the member got these partitions, or -1.
     pub generation: i32,
+    /// The member's `client.rack`.
+    pub rack: Option<String>,
 }
 
 impl Default for Subscription {
     fn default() -> Self {
-        Self { topics: Vec::new(), user_data: None, owned: Vec::new(), generation: -1 }
+        Self { topics: Vec::new(), user_data: None, owned: Vec::new(), generation: -1, rack: None }
     }
 }
 
@@ -35,8 +37,7 @@ impl Subscription {
         w.nullable_bytes(self.user_data.as_deref());
         write_partitions(&mut w, &self.owned);
         w.i32(self.generation);
-        // No rack.
-        w.nullable_string(None);
+        w.nullable_string(self.rack.as_deref());
         w.into_bytes()
     }
 
@@ -48,7 +49,8 @@ impl Subscription {
         let user_data = r.nullable_bytes()?.map(Bytes::copy_from_slice);
         let owned = if version >= 1 { read_partitions(&mut r)? } else { Vec::new() };
         let generation = if version >= 2 { r.i32()? } else { -1 };
-        Ok(Self { topics, user_data, owned, generation })
+        let rack = if version >= 3 { r.nullable_string()?.map(str::to_owned) } else { None };
+        Ok(Self { topics, user_data, owned, generation, rack })
     }
 }
 
@@ -150,6 +152,7 @@ mod tests {
             user_data: Some(Bytes::from_static(b"x")),
             owned: partitions.clone(),
             generation: 4,
+            rack: Some("east".into()),
         };
         assert_eq!(Subscription::decode(&subscription.encode()).expect("a subscription"), subscription);
         assert_eq!(decode_generation(&encode_generation(4)).expect("user data"), 4);

@@ -13,7 +13,7 @@ use crate::world::Engine;
 /// One end of a link. In text, a number is a node and a name is a client. `client:7` is the client with the name 7.
 /// `outside` stands for all clients outside the world, `rest` for the HTTP port of the REST proxy, and `terminal` for
 /// `curl`, unless a client has that name.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LinkEnd {
     Node(NodeId),
     Client(String),

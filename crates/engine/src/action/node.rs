@@ -61,6 +61,10 @@ impl Engine {
     }
 
     pub fn act_on_node(&mut self, id: NodeId, action: NodeAction) -> Result<(), ActionError> {
+        let down_zone = self.zone_of_node(id).filter(|zone| self.is_zone_down(zone));
+        if let Some(zone) = down_zone.filter(|_| action == NodeAction::Start) {
+            return Err(format!("node {id} is in zone {zone}, which is down; start the zone").into());
+        }
         let slot = self.nodes.get_mut(&id).ok_or_else(|| format!("there is no node {id}"))?;
         match action {
             NodeAction::Start if slot.is_down() => self.start_node(id),
@@ -90,11 +94,7 @@ impl Engine {
                 return Err(format!("node {id} is not a broker").into());
             }
             NodeAction::SetRack { rack } if rack == slot.rack() => {}
-            NodeAction::SetRack { rack } => {
-                slot.config.static_configs.remove(RACK_CONFIG);
-                slot.config.static_configs.extend(rack.map(|rack| (RACK_CONFIG.to_owned(), rack)));
-                self.restart_if_up(id);
-            }
+            NodeAction::SetRack { rack } => self.set_rack(id, rack)?,
             NodeAction::Advertise { address } => {
                 let old = slot.advertised_address();
                 slot.advertised = address.as_deref().map(parse_address).transpose()?;
@@ -107,6 +107,16 @@ impl Engine {
                 self.drive_node(id, Input::Wake);
             }
         }
+        Ok(())
+    }
+
+    fn set_rack(&mut self, id: NodeId, rack: Option<String>) -> Result<(), ActionError> {
+        self.check_zones_are_healthy()?;
+        let configs = &mut self.nodes.get_mut(&id).expect("the caller has found the node").config.static_configs;
+        configs.remove(RACK_CONFIG);
+        configs.extend(rack.map(|rack| (RACK_CONFIG.to_owned(), rack)));
+        self.update_zones();
+        self.restart_if_up(id);
         Ok(())
     }
 

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 
 use shore_base::{Duration, Instant, NodeId};
 use shore_broker::view::NodeView;
+use shore_broker::{RACK_AWARE_SELECTOR, SELECTOR_CONFIG};
 
 use super::{ActionError, NodeAction};
 use crate::actions;
@@ -19,7 +20,8 @@ actions! {
         /// stays down for the `downtime`.
         "rolling-restart" => All { downtime: Option<Duration> = None },
         /// Divides the brokers among these racks, with a rolling restart. Without `racks`, removes the racks.
-        "assign-racks" => AssignRacks { racks: Vec<String> = Vec::new() },
+        /// `selector` sets or removes the `replica.selector.class` that lets consumers fetch from followers.
+        "assign-racks" => AssignRacks { racks: Vec<String> = Vec::new(), selector: Option<bool> = None },
         /// Ends a rolling restart. A broker that is stopping still starts again.
         "cancel-rolling-restart" => Cancel,
     }
@@ -46,6 +48,12 @@ impl Engine {
         self.rolling_restart.as_ref().map(|restart| restart.status.as_str())
     }
 
+    /// Whether the brokers send consumers to followers, at least after their next start.
+    pub fn has_replica_selector(&self) -> bool {
+        let mut configs = self.nodes.values().filter(|slot| slot.is_broker()).map(|slot| &slot.config.static_configs);
+        configs.any(|configs| configs.get(SELECTOR_CONFIG).is_some_and(|class| !class.is_empty()))
+    }
+
     pub fn act_on_restarts(&mut self, action: RestartAction) -> Result<(), ActionError> {
         let brokers: Vec<i32> = self.nodes.iter().filter(|(_, slot)| slot.is_broker()).map(|(id, _)| id.0).collect();
         let downtime = if let RestartAction::All { downtime } = action { downtime } else { None };
@@ -59,10 +67,18 @@ impl Engine {
                 );
             }
             RestartAction::All { .. } => brokers.into_iter().map(|id| (NodeId(id), NodeAction::Stop)).collect(),
-            RestartAction::AssignRacks { racks } => {
-                let mut racks = divide_among_racks(&brokers, &racks)?;
-                racks.retain(|(id, rack)| self.nodes[&NodeId(*id)].rack() != *rack);
-                racks.into_iter().map(|(id, rack)| (NodeId(id), NodeAction::SetRack { rack })).collect()
+            RestartAction::AssignRacks { racks, selector } => {
+                self.check_zones_are_healthy()?;
+                let racks = divide_among_racks(&brokers, &racks)?;
+                let new_selector = selector.filter(|wanted| *wanted != self.has_replica_selector());
+                if let Some(is_set) = new_selector {
+                    self.share_node_config(SELECTOR_CONFIG, is_set.then_some(RACK_AWARE_SELECTOR));
+                }
+                let restart = |(id, rack): (i32, Option<String>)| match self.nodes[&NodeId(id)].rack() == rack {
+                    true => new_selector.map(|_| (NodeId(id), NodeAction::Stop)),
+                    false => Some((NodeId(id), NodeAction::SetRack { rack })),
+                };
+                racks.into_iter().filter_map(restart).collect()
             }
         };
         if !remaining.is_empty() {
@@ -101,6 +117,9 @@ impl Engine {
 
     /// Why it is not safe to stop a broker now.
     fn find_obstacle(&self) -> Option<String> {
+        if let Some(zone) = self.faulty_zone() {
+            return Some(format!("zone {zone} to be repaired"));
+        }
         let mut views: Vec<NodeView> = Vec::new();
         for (id, slot) in self.nodes.iter().filter(|(_, slot)| slot.is_broker()) {
             match &slot.lifecycle {

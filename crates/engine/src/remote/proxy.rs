@@ -332,6 +332,7 @@ impl Proxy {
                     partition: assigned.partition,
                     position: non_negative(assigned.position),
                     lag: non_negative(assigned.lag),
+                    read_replica: None,
                 };
                 ActorState::Consumer {
                     group: group.clone(),

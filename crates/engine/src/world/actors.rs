@@ -53,12 +53,21 @@ impl Engine {
     ) {
         let files = self.actors.orphaned_files.remove(&name).unwrap_or_default();
         let app = start(&files);
-        self.add_actor(name, Body::of_app(app, files, process));
+        let mut body = Body::of_app(app, files, process);
+        if let Body::App(running) = &mut body {
+            running.has_zone = process.is_none();
+        }
+        self.add_actor(name, body);
     }
 
     /// Sets the local files that the next application with this name finds.
     pub fn leave_files_for(&mut self, name: String, files: LocalFiles) {
         self.actors.orphaned_files.insert(name, files);
+    }
+
+    /// The local files that the last application with this name has left.
+    pub fn files_left_for(&self, name: &str) -> Option<&LocalFiles> {
+        self.actors.orphaned_files.get(name)
     }
 
     /// Adds an application that has no card and never ends. It first runs when it is used. `id` is at least 2³¹.
@@ -75,6 +84,7 @@ impl Engine {
             uplink.report_opened(id, &actor);
         }
         self.actors.add(actor);
+        self.place_actor(id);
         self.drive_actor(id);
         id
     }

@@ -14,6 +14,7 @@ use shore_wire::security::SecurityProtocol;
 use super::Engine;
 use crate::action::ActionError;
 use crate::actor::{Actor, ActorId, Body};
+use crate::links::Endpoint;
 use crate::node::NodeSlot;
 use crate::remote::Uplink;
 
@@ -31,6 +32,7 @@ impl Engine {
             seed,
             tracks_records,
             user: Some(name),
+            zone: self.links.zones.of(Endpoint::Actor(id)).map(|zone| &**zone),
             nodes: &self.nodes,
             version_limits: &self.version_limits,
             uplink: self.uplink.as_ref(),
@@ -82,6 +84,7 @@ impl Engine {
             seed: self.seed,
             tracks_records: self.observer.as_ref().is_some_and(|it| it.tracks_records()) || self.uplink.is_some(),
             user: None,
+            zone: None,
             nodes: &self.nodes,
             version_limits: &self.version_limits,
             uplink: self.uplink.as_ref(),
@@ -95,6 +98,7 @@ pub(crate) struct AppHost<'a> {
     tracks_records: bool,
     /// The name of the running application. All its clients log in as this user, whatever their client ids are.
     user: Option<&'a str>,
+    zone: Option<&'a str>,
     nodes: &'a SmallMap<NodeId, NodeSlot>,
     version_limits: &'a VersionLimits,
     uplink: Option<&'a Uplink>,
@@ -158,6 +162,10 @@ impl AppHost<'_> {
 }
 
 impl Host for AppHost<'_> {
+    fn zone(&self) -> Option<&str> {
+        self.zone
+    }
+
     fn environment(&self, name: &str) -> Environment {
         let voters = self.nodes.values().next().map(|slot| slot.config.voters()).unwrap_or_default();
         Environment {

@@ -186,6 +186,7 @@ impl Engine {
         let node = config.node_id;
         assert!(!self.nodes.contains_key(&node), "node {node} exists already");
         self.nodes.insert(node, NodeSlot::new(config, disk));
+        self.update_zones();
         self.start_node(node);
     }
 

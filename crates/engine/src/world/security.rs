@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use shore_base::ConnId;
+use shore_base::{ConnId, MapValues};
 use shore_broker::{Listener, ListenerId, Node};
 use shore_wire::security::{Principal, SecurityProtocol};
 
@@ -38,6 +38,15 @@ impl Engine {
             self.audit_access();
         }
         Ok(())
+    }
+
+    /// Sets or removes a static config of all nodes. Each reads it at its next start.
+    pub(crate) fn share_node_config(&mut self, name: &str, value: Option<&str>) {
+        let of_nodes = self.nodes.values_mut().map(|slot| &mut slot.config.static_configs);
+        for configs in of_nodes.chain([&mut self.shared_configs]) {
+            configs.remove(name);
+            configs.extend(value.map(|value| (name.to_owned(), value.to_owned())));
+        }
     }
 
     fn check_listener_addresses(&self) -> Result<(), String> {

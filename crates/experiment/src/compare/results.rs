@@ -5,7 +5,8 @@ use std::rc::Rc;
 use serde::{Deserialize, Serialize};
 use shore_base::{Duration, SmallSort};
 use shore_broker::{broker_config_default, default_configs};
-use shore_sim::{Action, ConsumerSpec, LinkAction, NodeAction, ProducerSpec, SecurityAction};
+use shore_sim::{Action, ConsumerSpec, LinkAction, NodeAction, ProducerSpec, SecurityAction, ZoneAction};
+use shore_view::message::Pricing;
 use shore_view::text;
 
 use super::{Comparison, LETTERS, Measure, RunResult};
@@ -48,7 +49,7 @@ pub struct Figure {
 impl Results {
     /// Whether stored results can be those of this comparison.
     pub fn belong_to(&self, comparison: &Comparison) -> bool {
-        self.runs.iter().all(|run| run.variant < comparison.variants.len() && run.figures.len() == Measure::ALL.len())
+        self.runs.iter().all(|run| run.variant < comparison.variants.len() && run.figures.len() <= Measure::ALL.len())
     }
 
     /// The runs of a variant, sorted by a figure.
@@ -65,15 +66,15 @@ impl Results {
     }
 
     /// The rows of the table.
-    pub fn table(&self, variants: usize) -> Vec<Row> {
+    pub fn table(&self, variants: usize, pricing: Pricing) -> Vec<Row> {
         let cell = |variant: usize, measure: Measure| {
             let runs = self.sorted(variant, measure);
             // In a range, a time is always a number.
             let hides_pause = measure == Measure::WritePause && runs.last()?.figure(measure) < USUAL_WRITE_MICROS;
-            let lowest = figure(runs.first()?, measure, hides_pause);
-            let highest = figure(runs.last()?, measure, hides_pause);
+            let lowest = figure(runs.first()?, measure, hides_pause, pricing);
+            let highest = figure(runs.last()?, measure, hides_pause, pricing);
             let range = (lowest.text != highest.text).then_some((lowest, highest));
-            Some(Cell { median: figure(self.median(variant, measure)?, measure, hides_pause), range })
+            Some(Cell { median: figure(self.median(variant, measure)?, measure, hides_pause, pricing), range })
         };
         let row = |measure| Row { measure, cells: (0..variants).map(|variant| cell(variant, measure)).collect() };
         Measure::ALL.into_iter().filter(|measure| self.has_row(*measure)).map(row).collect()
@@ -83,9 +84,11 @@ impl Results {
     fn has_row(&self, measure: Measure) -> bool {
         let values = || self.runs.iter().map(|run| run.figure(measure));
         match measure {
-            Measure::LostUnacknowledged | Measure::Failed | Measure::Duplicated | Measure::DeletedUnread => {
-                values().any(|value| value > 0)
-            }
+            Measure::LostUnacknowledged
+            | Measure::Failed
+            | Measure::Duplicated
+            | Measure::DeletedUnread
+            | Measure::ZoneRate => values().any(|value| value > 0),
             // The latency counts only the records that have arrived.
             Measure::FinalLag | Measure::FinalWait => {
                 self.runs.iter().any(|run| run.figure(Measure::FinalWait) > USUAL_WAIT_MICROS)
@@ -111,6 +114,7 @@ impl Results {
         let has_lag = self.runs.iter().any(|run| run.figure(Measure::HighestLag) > 100);
         let wanted = [
             (Measure::Lost, varies(Measure::Lost, 0)),
+            (Measure::ZoneRate, varies(Measure::ZoneRate, 11)),
             (Measure::NetworkBytes, varies(Measure::NetworkBytes, 15)),
             (Measure::HighestLag, has_lag),
             (Measure::Latency, varies(Measure::Latency, 0)),
@@ -174,12 +178,17 @@ impl Results {
         }
     }
 
+    /// `None` if the table has no costs.
+    pub fn cost_note(&self, pricing: Pricing) -> Option<String> {
+        self.has_row(Measure::ZoneRate).then(|| pricing.assumptions())
+    }
+
     /// The results for a design document.
-    pub fn report(&self, comparison: &Comparison, title: &str, charts: [usize; 2]) -> Report {
+    pub fn report(&self, comparison: &Comparison, title: &str, charts: [usize; 2], pricing: Pricing) -> Report {
         let variants = comparison.variants.len();
         let heads = (0..variants).map(|variant| format!("{}: {}", LETTERS[variant], comparison.title(variant)));
         let mut table = vec![[self.caption(comparison)].into_iter().chain(heads).collect()];
-        for Row { measure, cells } in self.table(variants) {
+        for Row { measure, cells } in self.table(variants, pricing) {
             let text = |cell: Option<Cell>| match cell {
                 Some(Cell { median, range: Some((low, high)) }) => {
                     format!("{} ({} to {})", median.text, low.text, high.text)
@@ -199,12 +208,12 @@ impl Results {
             steps,
             table,
             plots: charts.into_iter().filter_map(|chart| self.plot(comparison, chart)).collect(),
-            notes: [vec![MODEL.to_owned()], comparison.notes()].concat(),
+            notes: [vec![MODEL.to_owned()], comparison.notes(), Vec::from_iter(self.cost_note(pricing))].concat(),
         }
     }
 }
 
-fn figure(run: &Rc<RunResult>, measure: Measure, hides_pause: bool) -> Figure {
+fn figure(run: &Rc<RunResult>, measure: Measure, hides_pause: bool, pricing: Pricing) -> Figure {
     let value = run.figure(measure);
     let is_none = value == 0 || hides_pause;
     let wait = run.figure(Measure::FinalWait);
@@ -215,6 +224,10 @@ fn figure(run: &Rc<RunResult>, measure: Measure, hides_pause: bool) -> Figure {
         Measure::Latency | Measure::HighestLatency if is_lower_bound => format!("≥ {}", text::duration(value)),
         Measure::WritePause | Measure::Latency | Measure::HighestLatency | Measure::FinalWait => text::duration(value),
         Measure::NetworkBytes => text::size(value),
+        Measure::ZoneRate => {
+            let scaled = text::size((value as f64 * pricing.scale) as u64);
+            format!("{scaled}/s, {} a month", pricing.monthly_cost(value as f64))
+        }
         _ => text::format_number(value as i64),
     };
     Figure { text, is_none, run: run.clone() }
@@ -243,6 +256,7 @@ impl Comparison {
         let fails_broker = |action: Action| {
             matches!(action, Action::Node(_, NodeAction::Kill | NodeAction::LosePower))
                 || matches!(action, Action::Link(LinkAction::Isolate { .. }))
+                || matches!(action, Action::Zone(ZoneAction::Kill { .. } | ZoneAction::Isolate { .. }))
         };
         if self.scenario.steps.iter().any(|step| fails_broker(step.action())) {
             notes.push("Kafka can need a few seconds longer to replace a leader.".to_owned());

@@ -65,11 +65,13 @@ pub enum Measure {
     FinalWait,
     Sent,
     NetworkBytes,
+    /// In bytes per second, while the producers run.
+    ZoneRate,
 }
 
 impl Measure {
     /// In the order of the table, and of their declaration.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 15] = [
         Self::Lost,
         Self::LostUnacknowledged,
         Self::Failed,
@@ -84,6 +86,7 @@ impl Measure {
         Self::FinalWait,
         Self::Sent,
         Self::NetworkBytes,
+        Self::ZoneRate,
     ];
 
     /// The title of its row.
@@ -103,14 +106,15 @@ impl Measure {
             Self::FinalWait => "Oldest unread record at the end",
             Self::Sent => "Records sent",
             Self::NetworkBytes => "Bytes on the network",
+            Self::ZoneRate => "Traffic between zones",
         }
     }
 }
 
 impl RunResult {
-    /// The value of one row.
+    /// The value of one row. Stored results can lack the last rows.
     pub fn figure(&self, measure: Measure) -> u64 {
-        self.figures[measure as usize]
+        self.figures.get(measure as usize).copied().unwrap_or(0)
     }
 }
 
@@ -264,6 +268,10 @@ fn figures(world: &World) -> [u64; Measure::ALL.len()] {
         Measure::FinalWait => wait,
         Measure::Sent => counts.sent as u64,
         Measure::NetworkBytes => total.network_bytes,
+        Measure::ZoneRate => {
+            let start = PRODUCERS_START.as_secs();
+            ledger.metrics().traffic(start..end, None).zone_bytes(None) / end.saturating_sub(start).max(1)
+        }
     })
 }
 
@@ -317,5 +325,9 @@ fn series(ledger: &Ledger, scenario: &Scenario, totals: &[[u64; 2]], step: u64) 
             per_second(traffic.network_bytes)
         }),
     ]);
+    if scenario.set_up.racks().len() > 1 {
+        let rate = |_, traffic: &Traffic| per_second(traffic.zone_bytes(None));
+        all.push(series(Measure::ZoneRate.label(), "Per second", ChartUnit::Bytes, Measure::ZoneRate, &rate));
+    }
     all
 }

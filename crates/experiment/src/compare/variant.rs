@@ -5,10 +5,12 @@
 use std::collections::BTreeMap;
 
 use shore_base::Duration;
-use shore_broker::{is_valid_broker_config, is_valid_topic_config, used_broker_configs, used_topic_configs};
+use shore_broker::{
+    RACK_AWARE_SELECTOR, SELECTOR_CONFIG, is_valid_broker_config, is_valid_topic_config, used_broker_configs,
+    used_topic_configs,
+};
 use shore_sim::{
-    Action, AdminAction, ClientSpec, ConsumerSpec, GroupAction, GroupProtocol, NodeAction, Replicas, SecurityAction,
-    Value,
+    Action, AdminAction, ClientSpec, ConsumerSpec, GroupAction, GroupProtocol, Replicas, SecurityAction, Value,
 };
 
 use crate::scenario::{Scenario, SetUp, Step};
@@ -16,6 +18,8 @@ use crate::{ExperimentError, MAX_BROKERS};
 
 const MAX_PARTITIONS: i32 = 500;
 const MIN_SESSION_TIMEOUT: &str = "group.min.session.timeout.ms";
+/// Stands for the `client.rack` of each consumer, and for the selector that it needs on the brokers.
+const FETCH_FROM_FOLLOWERS: &str = "fetch.from.followers";
 const MAX_COMPLETIONS: usize = 40;
 
 /// The settings of a variant.
@@ -80,6 +84,7 @@ const SETTINGS: &[(&str, Target, &[&str])] = &[
     ("auto.commit.interval.ms", Target::Consumer("auto-commit"), &[]),
     ("fetch.min.bytes", Target::Consumer("fetch-min-bytes"), &[]),
     ("fetch.max.wait.ms", Target::Consumer("fetch-max-wait"), &[]),
+    (FETCH_FROM_FOLLOWERS, Target::Consumer("rack-aware"), &["true", "false"]),
     ("isolation.level", Target::Consumer("isolation"), &["read_uncommitted", "read_committed"]),
 ];
 
@@ -156,6 +161,7 @@ impl Assignment {
             }
             Target::Brokers => return self.set_brokers(set_up),
             Target::BrokerConfig => return self.set_broker_config(set_up),
+            _ if self.name == FETCH_FROM_FOLLOWERS && self.value == "true" => self.set_replica_selector(set_up)?,
             _ => {}
         }
         let is_used = match target {
@@ -210,7 +216,7 @@ impl Assignment {
     }
 
     fn set_brokers(&self, set_up: &mut SetUp) -> Result<(), String> {
-        if set_up.actions.iter().any(|action| matches!(action, Action::Node(_, NodeAction::SetRack { .. }))) {
+        if !set_up.racks().is_empty() {
             return Err(self.invalid("the brokers have racks; change their number on the stage"));
         }
         let brokers = self.number(MAX_BROKERS)?;
@@ -223,6 +229,14 @@ impl Assignment {
             set_up.brokers = brokers;
         }
         Ok(())
+    }
+
+    fn set_replica_selector(&self, set_up: &mut SetUp) -> Result<(), String> {
+        if set_up.racks().len() < 2 {
+            return Err(self.invalid("it needs several zones; choose Assign zones in the Cluster menu"));
+        }
+        let selector = Self { owner: None, name: SELECTOR_CONFIG.to_owned(), value: RACK_AWARE_SELECTOR.to_owned() };
+        selector.set_broker_config(set_up)
     }
 
     fn set_broker_config(&self, set_up: &mut SetUp) -> Result<(), String> {

@@ -127,6 +127,7 @@ fn role_of(action: &Action, world: &World) -> Role {
         Action::Node(_, NodeAction::SetRack { .. }) | Action::RollingRestart(RestartAction::AssignRacks { .. }) => {
             Role::SetUp
         }
+        Action::Zone(action) if action.is_fault_or_repair() => Role::Fault,
         Action::Client(_, ClientAction::SetRate { .. } | ClientAction::SetPace { .. }) => Role::Load,
         Action::Client(_, ClientAction::Vanish | ClientAction::Pause)
         | Action::Group(GroupAction::Restart { .. })
@@ -145,6 +146,7 @@ fn role_of(action: &Action, world: &World) -> Role {
         | Action::Restart(_)
         | Action::Client(..)
         | Action::Group(_)
+        | Action::Zone(_)
         | Action::Connect(_) => Role::SetUp,
     }
 }

@@ -156,16 +156,24 @@ impl SetUp {
     }
 
     fn describe_cluster(&self) -> String {
+        let brokers = text::count(self.brokers, "broker");
+        match self.racks().len() {
+            0 => brokers,
+            count => format!("{brokers} in {}", text::count(count, "zone")),
+        }
+    }
+
+    /// In the order of their first brokers.
+    pub(crate) fn racks(&self) -> Vec<&str> {
         let mut racks = Vec::new();
         for action in &self.actions {
-            if let Action::Node(_, NodeAction::SetRack { rack }) = action
-                && !racks.contains(&rack)
+            if let Action::Node(_, NodeAction::SetRack { rack: Some(rack) }) = action
+                && !racks.contains(&&**rack)
             {
                 racks.push(rack);
             }
         }
-        let brokers = text::count(self.brokers, "broker");
-        if racks.is_empty() { brokers } else { format!("{brokers} in {}", text::count(racks.len(), "rack")) }
+        racks
     }
 
     /// The value of a broker config, or its default.

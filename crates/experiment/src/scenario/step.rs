@@ -6,7 +6,7 @@
 use shore_base::Duration;
 use shore_sim::{
     Action, AdminAction, ClientAction, ClientSpec, GroupAction, LinkAction, LinkEnd, NodeAction, ParseActionError,
-    RestartAction, Value, World,
+    RestartAction, Value, World, ZoneAction,
 };
 use shore_view::text;
 
@@ -164,6 +164,10 @@ fn describe_other_action(action: &Action) -> Option<String> {
         Action::RollingRestart(RestartAction::All { downtime }) => {
             format!("Restart the brokers in turn, each down for {}", span(downtime.unwrap_or_default()))
         }
+        Action::Zone(ZoneAction::Kill { zone }) => format!("Kill zone {zone}"),
+        Action::Zone(ZoneAction::Start { zone }) => format!("Start zone {zone}"),
+        Action::Zone(ZoneAction::Isolate { zone }) => format!("Isolate zone {zone}"),
+        Action::Zone(ZoneAction::Reconnect { zone }) => format!("Reconnect zone {zone}"),
         Action::Admin(AdminAction::CreatePartitions { topic, total }) => format!("Grow {topic} to {total} partitions"),
         _ => return None,
     })
@@ -235,6 +239,10 @@ pub fn suggestions(set_up: &SetUp) -> Vec<(String, Vec<Step>)> {
     let mut of_brokers = of_broker("1");
     of_brokers.extend(["rolling-restart downtime=10s", "set-latency latency=20ms"].map(str::to_owned));
     groups.push(("Brokers".to_owned(), steps(of_brokers)));
+    if let Some(zone) = set_up.racks().first() {
+        let verbs = ["kill-zone", "start-zone", "isolate-zone", "reconnect-zone"];
+        groups.push(("Zones".to_owned(), steps(verbs.map(|verb| format!("{verb} zone={zone}")).to_vec())));
+    }
     for spec in set_up.producers() {
         let burst = shore_sim::Rate::per_1000_seconds(spec.rate.in_1000_seconds() * 5);
         let set_rate = |rate: shore_sim::Rate| format!("set-rate actor={} rate={}", spec.name, rate.text());

@@ -66,7 +66,7 @@ fn another_number_of_partitions_keeps_the_placement() {
 fn a_picture_lists_variants_that_are_too_long_for_their_columns() {
     let long = "billing:partition.assignment.strategy=cooperative-sticky, orders:min.insync.replicas=2";
     let variants = format!("# Variant: {long}\n# Variant: acks=1\n# Variant: acks=0\n# Variant:");
-    let picture = Results::default().report(&comparison(&variants), "", [0, 1]).to_svg();
+    let picture = Results::default().report(&comparison(&variants), "", [0, 1], Default::default()).to_svg();
     assert!(picture.contains(&format!(">{long}<")) && picture.contains(">A<"), "{picture}");
 }
 
@@ -112,7 +112,7 @@ fn a_chart_has_the_same_group_in_each_variant() {
 fn a_latency_is_a_lower_bound_while_older_records_are_unread() {
     let steps = "# Runs: 1\n# Step: 15s vanish actor=billing-1\n# End: 35s";
     let comparison = comparison(&format!("# Variant: session.timeout.ms=6000\n{steps}"));
-    let table = play(&comparison).table(2);
+    let table = play(&comparison).table(2, Default::default());
     let row = table.iter().find(|row| row.measure == Measure::HighestLatency).unwrap();
     let texts: Vec<&str> = row.cells.iter().flatten().map(|cell| &*cell.median.text).collect();
     assert!(!texts[0].starts_with('≥') && texts[1].starts_with("≥ "), "{texts:?}");
@@ -163,7 +163,7 @@ fn a_link_gives_the_same_results() {
 #[test]
 fn a_report_has_the_scenario_the_figures_and_the_limits_of_the_model() {
     let comparison = comparison("# Variant: request.timeout.ms=5000\n# Runs: 1\n# Step: 11s isolate of=1\n# End: 13s");
-    let report = play(&comparison).report(&comparison, "<Checkout>", [0, 1]);
+    let report = play(&comparison).report(&comparison, "<Checkout>", [0, 1], Default::default());
     let markdown = report.to_markdown(Some("https://example.org/link"));
     for text in [&markdown, &report.to_svg()] {
         for part in ["Isolate broker 1", "Acknowledged, then lost", "not the CPU", "request.timeout.ms=5000 in A"] {
@@ -234,4 +234,11 @@ fn predictions() {
     ];
     let json = format!("{{{}}}", scenarios.map(predict).join(", "));
     std::fs::write(concat!(env!("CARGO_TARGET_TMPDIR"), "/predictions.json"), json).unwrap();
+}
+
+#[test]
+fn fetching_from_followers_saves_traffic_between_zones() {
+    let results = play_example("fetching from followers");
+    let [leaders, followers] = medians(&results, Measure::ZoneRate)[..] else { panic!("two variants") };
+    assert!(followers * 10 < leaders * 7, "{followers} and {leaders} bytes/s");
 }

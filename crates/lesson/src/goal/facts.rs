@@ -5,7 +5,7 @@ use shore_base::{Collect, SmallMap};
 use shore_broker::group::StateName;
 use shore_broker::share::{RecordState, SharePartitionView, Span};
 use shore_broker::view::LogView;
-use shore_ledger::{Counts, Handling, Lag, Outcome};
+use shore_ledger::{Counts, Handling, Lag, Outcome, Purpose, Traffic};
 use shore_log::BatchHeader;
 use shore_sim::Action;
 use shore_sim::snapshot::{ActorSnapshot, ActorState, BufferSnapshot, NodeState};
@@ -294,9 +294,52 @@ pub const FACTS: &[Fact] = &[
         options: &[],
         doc: "`latency(t)`: the median milliseconds from a send to its acknowledgement, in the last 10 s",
         evaluate: |cluster, query| {
-            let second = cluster.world.now().as_micros() / 1_000_000;
-            let traffic = cluster.ledger.metrics().traffic(second.saturating_sub(10)..second, Some(&query.argument));
+            let traffic = recent_traffic(cluster, Some(&query.argument));
             Value::count(traffic.produce_latency.percentile(50).unwrap_or_default().as_millis())
+        },
+    },
+    Fact {
+        name: "delivery",
+        argument: Argument::Group,
+        options: &[],
+        doc: "`delivery(g)`: the median milliseconds from a send until the group has the record, in the last 10 s",
+        evaluate: |cluster, query| {
+            let latencies = recent_traffic(cluster, None).end_to_end_latencies;
+            let own = latencies.iter().find(|(group, _)| **group == *query.argument);
+            Value::count(own.and_then(|(_, latency)| latency.percentile(50)).unwrap_or_default().as_millis())
+        },
+    },
+    Fact {
+        name: "crossing",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`crossing(consuming)`: the kB per second between zones in the last 10 s; also for `producing`, `replication` or all",
+        evaluate: |cluster, query| {
+            let purpose = Purpose::ALL.into_iter().find(|it| it.label().eq_ignore_ascii_case(&query.argument));
+            let bytes_per_second = recent_traffic(cluster, None).zone_bytes(purpose) / RECENT_SECONDS;
+            Value::count((bytes_per_second + 500) / 1_000)
+        },
+    },
+    Fact {
+        name: "from_followers",
+        argument: Argument::Group,
+        options: &[],
+        doc: "`from_followers(g)`: the partitions that a group reads from followers",
+        evaluate: |cluster, query| {
+            let actors: Vec<_> = cluster.world.actor_snapshots().collect();
+            let members = actors.iter().filter_map(|actor| actor.state.membership());
+            let partitions = members.filter(|member| member.group == query.argument).flat_map(|it| it.partitions);
+            Value::count(partitions.filter(|partition| partition.read_replica.is_some()).count())
+        },
+    },
+    Fact {
+        name: "isolated",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`isolated(z)`: 1 if a zone is isolated, else 0",
+        evaluate: |cluster, query| {
+            let zones = cluster.world.zone_snapshots();
+            Value::count(zones.iter().filter(|zone| zone.is_isolated && *zone.name == *query.argument).count())
         },
     },
     Fact {
@@ -1071,6 +1114,13 @@ fn filtered<'a>(cluster: &ClusterState<'a>, query: &Query) -> Vec<Record<'a>> {
 }
 
 /// The sum over a topic (`orders`), the value of one partition (`orders-0`), or the minimum of all (`orders-*`).
+const RECENT_SECONDS: u64 = 10;
+
+fn recent_traffic(cluster: &ClusterState, topic: Option<&str>) -> Traffic {
+    let second = cluster.world.now().as_micros() / 1_000_000;
+    cluster.ledger.metrics().traffic(second.saturating_sub(RECENT_SECONDS)..second, topic)
+}
+
 fn of_logs(cluster: &ClusterState, query: &Query, number: impl Fn(&LogView) -> i64) -> Value {
     let numbers = cluster.partitions(&query.argument).into_iter().map(|it| cluster.log(it).map_or(0, &number));
     Value::count(if query.argument.ends_with("-*") { numbers.min().unwrap_or_default() } else { numbers.sum() })

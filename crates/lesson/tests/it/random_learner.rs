@@ -218,7 +218,7 @@ impl<'a> Learner<'a> {
         let snapshot = self.timeline.world().snapshot();
         for node in &snapshot.nodes {
             let id = node.id;
-            let has_panel = highlights("stop") || node.rack.is_some();
+            let has_panel = highlights("stop") || node.is_broker && node.zone.is_some();
             let has_power =
                 if node.is_broker { shows(Control::Power) || has_panel } else { shows(Control::Controllers) };
             if has_power {

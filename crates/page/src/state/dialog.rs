@@ -80,6 +80,7 @@ pub enum Dialog {
     /// A rule for the requests of real clients.
     NewFault,
     AssignRacks,
+    ZoneLatency,
     RollingRestart,
     RunUntil,
     Share,

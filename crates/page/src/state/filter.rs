@@ -19,6 +19,8 @@ pub struct Filter {
     pub outcome: OutcomeFilter,
     /// For metrics. `None` is the whole run.
     pub range_seconds: Option<u64>,
+    /// For metrics. Shows the traffic between zones instead of the charts.
+    pub shows_zone_traffic: bool,
     /// For events. `None` is all categories.
     pub category: Option<EventCategory>,
     /// For requests.
@@ -111,7 +113,7 @@ impl EventCategory {
                 _,
             ) => Self::Faults,
             (EventType::RecordsLost { .. } | EventType::Truncated, _) => Self::DataLoss,
-            (_, Subject::Node(..) | Subject::Page) => Self::Brokers,
+            (_, Subject::Node(..) | Subject::Zone(..) | Subject::Page) => Self::Brokers,
             (_, Subject::Topic(_) | Subject::Partition(..)) => Self::Partitions,
             (_, Subject::Client(_) | Subject::Group(_) | Subject::Transaction(_)) => Self::Groups,
         }

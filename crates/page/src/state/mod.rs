@@ -50,8 +50,8 @@ pub use self::topic_choice::{Excerpt, TopicChoice, shared_prefix};
 use crate::protocol::{FromWorker, LessonProgress, ProjectUpdate, StartError};
 use shore_view::message::{
     Charts, Config, Details, EventEntry, Evidence, Exchange, GroupTimeline, LIVE_LOG_LENGTH, LOG_LENGTH, OutcomeFilter,
-    RecordHistory, RecordPage, RecordRef, RecordTape, Samples, SchemaPage, Screen, SecurityPage, SegmentFiles,
-    SentPage, Sequence, SequenceFilter, Share, Subject,
+    Pricing, RecordHistory, RecordPage, RecordRef, RecordTape, Samples, SchemaPage, Screen, SecurityPage, SegmentFiles,
+    SentPage, Sequence, SequenceFilter, Share, Subject, ZoneRates,
 };
 use shore_view::thinning::thin_out;
 
@@ -83,6 +83,8 @@ pub struct App {
     /// The contents of the Records tab and of the Metrics tab.
     pub sent: Option<Rc<SentPage>>,
     pub charts: Option<Rc<Charts>>,
+    pub zone_rates: Option<Rc<ZoneRates>>,
+    pub pricing: Pricing,
     /// The records on the stage, by topic and partition.
     pub tapes: Tapes,
     /// The history of the record in the panel. The inner `None` means that it is unknown.
@@ -252,6 +254,7 @@ pub enum Msg {
     Freeze(bool),
     ShowInternal(bool),
     SetFormats(Rc<str>, Formats),
+    SetPricing(Pricing),
     MarkResent(Rc<str>, Vec<PartitionOffset>),
     Notify {
         text: Rc<str>,
@@ -346,6 +349,7 @@ impl App {
             Msg::Freeze(is_frozen) => next.is_frozen = is_frozen,
             Msg::ShowInternal(shown) => next.show_internal = shown,
             Msg::SetFormats(topic, formats) => Rc::make_mut(&mut next.formats).set(topic, formats),
+            Msg::SetPricing(pricing) => next.pricing = pricing,
             Msg::MarkResent(topic, offsets) => next.mark_resent(&topic, offsets),
             Msg::Notify { text, is_error } => next.notify(text, is_error),
             Msg::OfferUndo { text, store } => {
@@ -599,6 +603,7 @@ impl App {
             Details::Share(share) => self.share = Some(Rc::new(share)),
             Details::Records(page) => self.records = Some((id, Rc::new(page))),
             Details::Sent(page) => self.sent = Some(Rc::new(page)),
+            Details::ZoneRates(rates) => self.zone_rates = Some(rates),
             Details::Metrics(charts) => self.charts = Some(Rc::new(charts)),
             Details::History(record, history) => {
                 self.history = Some((record, history.map(Rc::new)));

@@ -141,13 +141,24 @@ pub(super) fn add_client(
         let way_out = format!("choose another name, or replace it with {}", client.restart_verb());
         return Err(format!("there is a client called {name} already; {way_out}").into());
     }
+    if awaits_zone(engine, &name) {
+        return Err(format!("there is a client called {name} already, in a zone that is down").into());
+    }
     if let ClientSpec::Worker(settings) = &mut client {
         Applications::of(engine).share_worker_configs(settings);
     }
     let config = client_config(engine, &client)?;
+    if process.is_none() && engine.zone_of_application(&name).is_some_and(|zone| engine.is_zone_down(&zone)) {
+        Applications::of(engine).awaiting_zone.push(client);
+        return Ok(());
+    }
     let now = engine.now();
     engine.start_app(name, process, |files| client.start(config, files, now));
     Ok(())
+}
+
+fn awaits_zone(engine: &Engine, name: &str) -> bool {
+    engine.catalogue::<Applications>().is_some_and(|it| it.awaiting_zone.iter().any(|client| client.name() == name))
 }
 
 fn client_config(engine: &Engine, client: &ClientSpec) -> Result<ClientConfig, String> {
@@ -162,7 +173,8 @@ pub(super) fn name_client(engine: &Engine, client: &mut ClientSpec) {
     if client.name().is_empty() {
         let prefix = client.name_prefix();
         let mut names = (1..).map(|number| format!("{prefix}-{number}"));
-        client.set_name(names.find(|name| engine.find_actor(name).is_none()).expect("numbers do not run out"));
+        let is_free = |name: &String| engine.find_actor(name).is_none() && !awaits_zone(engine, name);
+        client.set_name(names.find(is_free).expect("numbers do not run out"));
     }
 }
 
@@ -203,6 +215,7 @@ impl World {
         }
         let redeployed = self.catalogue::<Applications>().into_iter().flat_map(|it| &it.redeployed);
         actions.extend(redeployed.cloned().map(Action::add));
+        actions.extend(self.clients_awaiting_zone().iter().cloned().map(Action::Add));
         actions
     }
 }
@@ -233,5 +246,8 @@ fn with_consumer<T>(engine: &mut Engine, name: &str, call: impl FnOnce(&mut Cons
 }
 
 pub(super) fn find_actor(engine: &Engine, name: &str) -> Result<ActorId, String> {
-    engine.find_actor(name).ok_or_else(|| format!("there is no client called {name}"))
+    engine.find_actor(name).ok_or_else(|| match awaits_zone(engine, name) {
+        true => format!("{name} is in a zone that is down; start the zone first"),
+        false => format!("there is no client called {name}"),
+    })
 }

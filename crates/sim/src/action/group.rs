@@ -58,6 +58,9 @@ fn set_members(engine: &mut Engine, count: u32, settings: &ConsumerSpec) -> Resu
     if Applications::of(engine).redeployed.iter().any(|member| member.group == *group) {
         return Err(format!("a member of {group} is restarting; wait until it is back").into());
     }
+    if Applications::of(engine).awaiting_zone.iter().any(|client| client.group() == Some(group)) {
+        return Err(format!("a member of {group} is in a zone that is down; start the zone first").into());
+    }
     let mut members = members_of(engine, group);
     for surplus in members.split_off(members.len().min(count as usize)) {
         // A member that is restarting must not come back.

@@ -14,6 +14,7 @@ mod registry;
 mod security;
 mod terminal;
 mod tracking;
+mod zone;
 
 use core::fmt;
 use core::str::FromStr;
@@ -40,6 +41,7 @@ pub use record_lines::{RecordLine, RecordsAction};
 pub use registry::{FormatName, RegistryAction};
 pub use security::{SecurityAction, configure_node};
 pub use terminal::TerminalAction;
+pub use zone::ZoneAction;
 
 /// Something to do to a cluster. Its text form is one line, as in [`crate::parse_script`].
 #[derive(Clone, Debug, PartialEq)]
@@ -56,6 +58,7 @@ pub enum Action {
     RollingRestart(RestartAction),
     /// Changes the simulated network.
     Link(LinkAction),
+    Zone(ZoneAction),
     /// Adds a rule that makes requests fail.
     Rule(Rule),
     Fault(FaultAction),
@@ -123,6 +126,9 @@ impl Action {
         if let Some(action) = LinkAction::read(fields)? {
             return Ok(Self::Link(action));
         }
+        if let Some(action) = ZoneAction::read(fields)? {
+            return Ok(Self::Zone(action));
+        }
         if let Some(rule) = Rule::read(fields)? {
             return Ok(Self::Rule(rule));
         }
@@ -169,6 +175,7 @@ impl Action {
             (NodeAction::VERBS, NodeAction::DOCS),
             (RestartAction::VERBS, RestartAction::DOCS),
             (LinkAction::VERBS, LinkAction::DOCS),
+            (ZoneAction::VERBS, ZoneAction::DOCS),
             (Rule::VERBS, Rule::DOCS),
             (FaultAction::VERBS, FaultAction::DOCS),
             (ClientSpec::VERBS, ClientSpec::DOCS),
@@ -214,6 +221,7 @@ impl Action {
             Self::Node(node, action) => action.write(Line::new(action.verb()).field("node", node)),
             Self::RollingRestart(action) => action.write(Line::new(action.verb())),
             Self::Link(action) => action.write(Line::new(action.verb())),
+            Self::Zone(action) => action.write(Line::new(action.verb())),
             Self::Rule(rule) => rule.write(Line::new(rule.verb())),
             Self::Fault(action) => action.write(Line::new(action.verb())),
             Self::Add(client) => client.write(Line::new(client.verb())),
@@ -246,9 +254,10 @@ impl World {
         (!config.is_empty()).then_some(Action::Security(SecurityAction::ConfigureNodes { config }))
     }
 
-    /// The actions that give the brokers of another cluster the same racks and advertised addresses.
+    /// The actions that give another cluster the same racks, zones and advertised addresses.
     pub fn broker_config_actions(&self) -> Vec<Action> {
-        self.broker_configs().into_iter().map(|(node, action)| Action::Node(node, action)).collect()
+        let of_brokers = self.broker_configs().into_iter().map(|(node, action)| Action::Node(node, action));
+        of_brokers.chain(self.zone_config_actions()).collect()
     }
 }
 
@@ -287,6 +296,7 @@ impl Action {
             Self::Node(node, action) => engine.act_on_node(node, action)?,
             Self::RollingRestart(action) => engine.act_on_restarts(action)?,
             Self::Link(action) => engine.act_on_link(action)?,
+            Self::Zone(action) => action.perform(engine)?,
             Self::Rule(rule) => engine.add_rule(rule)?,
             Self::Fault(action) => engine.act_on_faults(action)?,
             Self::Add(client) => client::add_client(engine, client, None)?,

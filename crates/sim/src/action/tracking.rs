@@ -6,7 +6,7 @@ use shore_engine::{ActorId, Engine};
 
 use super::admin::spread_partitions;
 use super::client::name_client;
-use super::{Action, AdminAction, ClientAction, ConnectAction, SecurityAction};
+use super::{Action, AdminAction, ClientAction, ConnectAction, SecurityAction, ZoneAction};
 use crate::World;
 
 impl World {
@@ -42,6 +42,9 @@ impl Action {
             Self::Node(node, NodeAction::Stop | NodeAction::Kill | NodeAction::LosePower) => {
                 vec![Condition::NodeDown(*node)]
             }
+            Self::Zone(ZoneAction::Start { zone }) => {
+                engine.nodes_in(zone).into_iter().map(Condition::NodeReady).collect()
+            }
             Self::Add(client) => {
                 let mut client = client.clone();
                 name_client(engine, &mut client);
@@ -56,6 +59,7 @@ impl Action {
             Self::Node(..)
             | Self::RollingRestart(_)
             | Self::Link(_)
+            | Self::Zone(_)
             | Self::Rule(_)
             | Self::Fault(_)
             | Self::Client(..)

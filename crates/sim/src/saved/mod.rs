@@ -17,7 +17,7 @@ use shore_engine::action::{ActionError, Condition, Ticket};
 use shore_engine::{Actor, ActorId, AnyAction, Engine, HOST_CLIENT_ID};
 
 use self::finisher::Finisher;
-use crate::apps::producer::ProducerApp;
+use crate::apps::producer::{ProducerApp, saved_next_record};
 use crate::world::Applications;
 use crate::{Action, ClientSpec, World};
 
@@ -136,8 +136,12 @@ impl World {
         }
         let groups = groups.into_iter().collect();
         let next_record = |actor: &Actor| Some((actor.name.clone(), actor.app::<ProducerApp>()?.next_record()));
-        let next_records =
-            self.actors().filter_map(|(_, actor)| next_record(actor)).filter(|(_, it)| *it > 0).collect();
+        let left_behind = |client: &ClientSpec| {
+            Some((client.name().to_owned(), saved_next_record(self.files_left_for(client.name())?)))
+        };
+        let of_running = self.actors().filter_map(|(_, actor)| next_record(actor));
+        let of_down_zones = self.clients_awaiting_zone().iter().filter_map(left_behind);
+        let next_records = of_running.chain(of_down_zones).filter(|(_, it)| *it > 0).collect();
         SavedApplications {
             script,
             invalid_lines: Vec::new(),

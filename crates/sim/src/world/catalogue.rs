@@ -28,6 +28,8 @@ pub(crate) struct Applications {
     pub restored: Vec<ActorId>,
     /// The consumers that `restart-group` has stopped, and will start again.
     pub redeployed: Vec<ConsumerSpec>,
+    /// The clients of the zones that are down.
+    pub awaiting_zone: Vec<ClientSpec>,
 }
 
 impl Catalogue for Applications {

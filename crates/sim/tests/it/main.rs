@@ -20,3 +20,4 @@ mod streams;
 mod terminal;
 mod timeline;
 mod tracking;
+mod zones;

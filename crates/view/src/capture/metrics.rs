@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::rc::Rc;
 
-use shore_ledger::{Histogram, Metrics, Traffic};
+use shore_ledger::{Histogram, Metrics, Purpose, Traffic};
 
 use crate::message::{Chart, ChartUnit, Charts, Series};
 
@@ -108,6 +108,14 @@ pub fn charts(metrics: &Metrics, seconds: Range<u64>, topic: Option<&str>, max_p
         bytes.push(series("Network", "network_bytes_per_second", &|it| Some(it.network_bytes as f32 / step as f32)));
     }
     charts.push(chart("bytes", "Bytes", "Per second. The network includes replication.", ChartUnit::Bytes, bytes));
+    if points.iter().any(|point| !point.between_zones.is_empty()) {
+        let of_purpose = |purpose: Purpose| {
+            let column = format!("{}_bytes_between_zones_per_second", purpose.label().to_lowercase());
+            series(purpose.label(), &column, &|point| Some(point.zone_bytes(Some(purpose)) as f32 / step as f32))
+        };
+        let series = Purpose::ALL.map(of_purpose).into();
+        charts.push(chart("between-zones", "Bytes between zones", "Per second", ChartUnit::Bytes, series));
+    }
     // Most runs have no such records, and a flat line would only take room.
     if points.iter().any(|point| !point.out_of_order.is_empty()) {
         let of_group = |group: &Rc<str>| {

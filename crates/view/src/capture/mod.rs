@@ -36,6 +36,7 @@ mod share_groups;
 mod stored_batches;
 mod topic_serdes;
 mod updates;
+mod zones;
 
 pub use self::applications::Applications;
 pub use self::nodes::Nodes;

@@ -11,7 +11,7 @@ use shore_history::timeline::{Input, Watcher};
 use shore_ledger::live::LiveLedger;
 use shore_ledger::{Ledger, WithLedger};
 use shore_sim::snapshot::ActorState;
-use shore_sim::{Action, ActorEvent, ActorId, Event, EventKind, TransactionStep, World};
+use shore_sim::{Action, ActorEvent, ActorId, ClientAction, Event, EventKind, TransactionStep, World, ZoneAction};
 
 use super::applications::Applications;
 use super::event::{EventLog, Repeats, changes, describe, describe_action, describe_loss, describe_rule_hit};
@@ -64,7 +64,12 @@ impl Watcher for Observer {
         if let Input::Act(Action::Client(name, action)) = input {
             self.applications.prepare(name, action, world);
         }
-        if matches!(input, Input::Act(Action::Node(..))) {
+        if let Input::Act(Action::Zone(ZoneAction::Kill { zone })) = input {
+            for actor in world.actor_snapshots().filter(|actor| actor.zone.as_deref() == Some(zone)) {
+                self.applications.prepare(&actor.name, &ClientAction::Vanish, world);
+            }
+        }
+        if matches!(input, Input::Act(Action::Node(..) | Action::Zone(_))) {
             // Save the node's view first, so that the page can show it while the node is down.
             self.nodes.update(&world.snapshot(), world, true);
         }
@@ -163,6 +168,7 @@ impl Observer {
             live::clients::add_to_screen(&mut screen, ledger(world), live_ledger, world.now());
         }
         self.refusals.add_to_screen(&mut screen, world);
+        super::zones::add_to_screen(&mut screen, world);
         share_groups::add_to_screen(&mut screen, world, &nodes);
         for node in &mut screen.nodes {
             let id = NodeId(node.id);

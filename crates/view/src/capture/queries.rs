@@ -69,6 +69,7 @@ pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromCluster {
             Details::Flow(observer.applications.capture(world), graph)
         }
         Query::Metrics(query) => Details::Metrics(charts(query, world, last_world, CHART_POINTS)),
+        Query::ZoneRates => Details::ZoneRates(super::zones::rates(world).into()),
         Query::MetricsFile(query) => {
             let name = format!("metrics-{}.csv", query.topic.as_deref().unwrap_or("all-topics"));
             let csv = charts(query, world, last_world, u64::MAX).to_csv();

@@ -16,6 +16,7 @@ pub const EXAMPLES: &[Example] = examples![
     "burst",
     "rebalances",
     "batching",
+    "zones",
     "consumer-lag",
     "job-queue",
     "log-compaction",

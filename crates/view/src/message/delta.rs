@@ -19,6 +19,8 @@ pub struct Delta {
     pub listeners: Option<Vec<super::ClientListener>>,
     pub counts_since_reload: bool,
     pub nodes: Option<ListDelta<Node>>,
+    pub zones: Option<Vec<super::Zone>>,
+    pub has_replica_selector: bool,
     pub topics: Option<Vec<TopicChange>>,
     pub producers: Option<ListDelta<Producer>>,
     pub registry: Option<Option<RegistryCard>>,
@@ -48,6 +50,8 @@ impl Screen {
             listeners: (self.listeners != next.listeners).then(|| next.listeners.clone()),
             counts_since_reload: next.counts_since_reload,
             nodes: ListDelta::between(&self.nodes, &next.nodes),
+            zones: (self.zones != next.zones).then(|| next.zones.clone()),
+            has_replica_selector: next.has_replica_selector,
             topics: TopicChange::between(&self.topics, &next.topics),
             producers: ListDelta::between(&self.producers, &next.producers),
             registry: (self.registry != next.registry).then(|| next.registry.clone()),
@@ -78,6 +82,10 @@ impl Screen {
         }
         if let Some(nodes) = delta.nodes {
             self.nodes = nodes.apply_to(&self.nodes);
+        }
+        self.has_replica_selector = delta.has_replica_selector;
+        if let Some(zones) = delta.zones {
+            self.zones = zones;
         }
         if let Some(topics) = delta.topics {
             self.topics = topics.into_iter().filter_map(|change| change.apply_to(&self.topics)).collect();

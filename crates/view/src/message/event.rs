@@ -165,6 +165,8 @@ pub enum Subject {
     Partition(Rc<str>, i32),
     Group(Rc<str>),
     Transaction(Rc<str>),
+    /// A zone, with the ids of its nodes.
+    Zone(Rc<str>, Vec<i32>),
     Page,
 }
 
@@ -173,6 +175,7 @@ impl Subject {
     pub fn label(&self) -> String {
         match self {
             Self::Partition(topic, partition) => text::partition(topic, *partition),
+            Self::Zone(name, _) => format!("Zone {name}"),
             Self::Page => "Page".to_owned(),
             Self::Node(_, name)
             | Self::Client(name)

@@ -139,6 +139,7 @@ pub struct Member {
     /// Cleared by the member's next success.
     pub last_error: Option<Rc<str>>,
     pub access: super::ClientAccess,
+    pub zone: Option<Rc<str>>,
     /// The number of records that the member has consumed or processed.
     pub read: u64,
     /// `None` for a plain consumer.
@@ -230,6 +231,8 @@ pub struct AssignedPartition {
     /// offset, or else all records.
     pub lag: Option<i64>,
     pub ownership: Ownership,
+    /// The follower from which the member fetches. `None` stands for the leader.
+    pub read_replica: Option<i32>,
 }
 
 /// A member's ownership of a partition, during and after rebalances.

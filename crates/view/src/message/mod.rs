@@ -36,6 +36,7 @@ mod security;
 mod sent;
 mod share_group;
 mod topic;
+mod zone;
 
 use std::rc::Rc;
 
@@ -86,6 +87,7 @@ pub use self::security::{
 pub use self::sent::{OutcomeFilter, RecordHistory, RecordText, SentPage, SentQuery, SentRecord};
 pub use self::share_group::{HeldRecord, Lock, ShareCell, SharePartition, ShareRow, ShareState};
 pub use self::topic::{Batch, BatchState, Cleaning, Partition, Replica, Topic};
+pub use self::zone::{Pricing, Purpose, RouteRates, Zone, ZoneRates};
 
 /// The messages that both the worker and a running broker send to the page.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

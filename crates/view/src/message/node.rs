@@ -13,7 +13,8 @@ pub struct Node {
     pub is_broker: bool,
     pub is_controller: bool,
     pub state: NodeState,
-    pub rack: Option<Rc<str>>,
+    /// For a broker, its `broker.rack`.
+    pub zone: Option<Rc<str>>,
     /// This controller leads the quorum.
     pub is_active: bool,
     /// The quorum epoch that this controller knows. 0 for other nodes.

@@ -35,6 +35,7 @@ pub struct Producer {
     /// Cleared by the producer's next success.
     pub last_error: Option<Rc<str>>,
     pub access: ClientAccess,
+    pub zone: Option<Rc<str>>,
     /// `None` if the producer does not use transactions.
     pub transactions: Option<TransactionStats>,
     /// The action that adds this client, as text. Empty if it belongs to a program.

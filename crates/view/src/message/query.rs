@@ -29,6 +29,8 @@ pub enum Query {
     Records(RecordQuery),
     /// Like `Records`, with all their bytes and nothing decoded.
     WholeRecords(RecordQuery),
+    /// The recent traffic between zones.
+    ZoneRates,
     /// All versions of all subjects.
     SchemaChoices,
     Convert {
@@ -103,6 +105,7 @@ pub enum Details {
     Segments(SegmentFiles),
     Schemas(Rc<SchemaPage>),
     Samples(Rc<Samples>),
+    ZoneRates(Rc<super::ZoneRates>),
     SchemaChoices(Vec<super::SchemaChoice>),
     /// The bytes, or the text as UTF-8. Decoded bytes have their own message type.
     Converted(super::SchemaType, Result<Vec<u8>, String>),

@@ -26,6 +26,9 @@ pub struct Screen {
     pub counts_since_reload: bool,
     /// Sorted by id.
     pub nodes: Vec<Rc<Node>>,
+    pub zones: Vec<super::Zone>,
+    /// Whether the brokers send consumers to followers in their zones.
+    pub has_replica_selector: bool,
     pub topics: Vec<Rc<Topic>>,
     pub producers: Vec<Rc<Producer>>,
     /// `None` if the cluster does not use the schema registry.
@@ -56,6 +59,10 @@ impl Screen {
     /// All nodes except for the dedicated controllers, sorted by id.
     pub fn brokers(&self) -> impl Iterator<Item = &Rc<Node>> {
         self.nodes.iter().filter(|node| node.is_broker)
+    }
+
+    pub fn zone_names(&self) -> Vec<Rc<str>> {
+        self.zones.iter().map(|zone| zone.name.clone()).collect()
     }
 
     /// Whether a broker serves clients.

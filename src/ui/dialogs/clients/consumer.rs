@@ -367,8 +367,10 @@ pub(super) fn other_consumer_fields(spec: &ConsumerSpec, assignor_choices: &[&'s
 }
 
 fn fetch_fields(spec: &ConsumerSpec) -> Html {
+    let racks = [(OFF, "none: it fetches from the leaders"), (ON, "its zone: it can fetch from followers")];
     html! {
         <div data-protocols="classic consumer">
+            { select_field("rack-aware", "client.rack", &racks, if spec.is_rack_aware { ON } else { OFF }) }
             <div class="pair">
                 <label class="field"><span>{ "Fetch min bytes" }</span>
                     <Input kind="number" name="fetch-min-bytes" min="1" max="52428800"
@@ -436,6 +438,7 @@ pub(super) fn read_consumer(form: &Form, old: &ConsumerSpec) -> ConsumerSpec {
         commits_on_revoke: form.text("commit-on-revoke") == ON,
         fetch_min_bytes: form.text("fetch-min-bytes").parse().unwrap_or(old.fetch_min_bytes),
         fetch_max_wait: form.text("fetch-max-wait").parse().map_or(old.fetch_max_wait, Duration::from_millis),
+        is_rack_aware: form.text("rack-aware") == ON,
         max_poll_records: form.text("max-poll-records").parse().ok(),
         max_poll_interval: form.text("max-poll-interval").parse().map_or(old.max_poll_interval, Duration::from_millis),
         schema: form.optional("schema"),

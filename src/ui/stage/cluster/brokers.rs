@@ -1,12 +1,12 @@
-//! The rows of the matrix: racks, their brokers, and the replicas of each broker.
+//! The rows of the matrix: zones, their brokers, and the replicas of each broker.
 
 use std::rc::Rc;
 
 use shore_lesson::Control;
 use shore_page::state::Selection;
 use shore_page::state::layout::columns::Detail;
-use shore_page::state::summary::racks::Rack;
 use shore_page::state::summary::replica::describe;
+use shore_page::state::summary::zones::Site;
 use shore_sim::{Action, AdminAction};
 use shore_view::message::{Node, NodeState, Partition, Screen};
 use shore_view::text;
@@ -17,19 +17,22 @@ use super::layout::TopicLayout;
 use super::records::has_partition_rows;
 use crate::ui::context::Ui;
 use crate::ui::faults::{FaultMenus, FaultProps, power_action};
-use crate::ui::stage::rack::RackHead;
-use crate::ui::stage::replica::ReplicaCell;
+use crate::ui::stage::replica::{ConsumerPosition, ReplicaCell};
+use crate::ui::stage::zone::{band_clients, band_style, zone_head};
 
-/// A box around the brokers of a rack. Brokers without a rack have no box.
-pub fn rack_rows(ui: &Ui, props: &ClusterProps, rack: &Rack, layouts: &[TopicLayout<'_>], is_busy: bool) -> Html {
-    let brokers = rack.brokers.iter().map(|node| broker(ui, props, node, layouts, is_busy));
-    let Some(name) = &rack.name else { return html! { <key="">{ for brokers }</> } };
-    let down_seconds = rack.down_seconds(props.screen.clock.now_micros);
+/// A box around the brokers of a zone. Brokers without a rack have no box.
+pub fn site_rows(ui: &Ui, props: &ClusterProps, site: &Site, layouts: &[TopicLayout<'_>], is_busy: bool) -> Html {
+    let screen = &props.screen;
+    let brokers = site.brokers.iter().map(|node| broker(ui, props, node, layouts, is_busy));
+    let Some(zone) = &site.zone else { return html! { <key="">{ for brokers }</> } };
+    let is_down = site.down_seconds(screen.clock.now_micros).is_some();
+    let class = classes!("zone", is_down.then_some("down"), zone.is_isolated.then_some("isolated"));
     html! {
-        <section key={format!("rack {name}")} class={classes!("rack", down_seconds.map(|_| "down"))}
-            aria-label={format!("Rack {name}")}>
-            <RackHead name={name.clone()} up={rack.broker_ids(false)} down={rack.broker_ids(true)} {down_seconds} />
+        <section key={format!("zone {}", zone.name)} {class} aria-label={format!("Zone {}", zone.name)}
+            style={props.has_bands.then(|| band_style(screen, zone))}>
+            { zone_head(ui, site, zone, screen.clock.now_micros) }
             <>{ for brokers }</>
+            if props.has_bands { { band_clients(ui, screen, zone, props.selection.as_ref()) } }
         </section>
     }
 }
@@ -66,10 +69,10 @@ pub fn broker_card(ui: &Ui, props: &ClusterProps, node: &Node, class: Classes, c
         NodeState::Down => ("off", format!("down for {} s", node.down_seconds(now))),
     };
     let state = ui.guide.explained_parts(&state).unwrap_or_default();
-    // In the matrix, a box shows the rack.
-    let rack = node.rack.as_ref().filter(|_| has_partition_rows(&props.screen, &ui.guide));
-    let rack = rack.map(|rack| format!("rack {rack}")).unwrap_or_default();
-    let status_text = text::join_non_empty([&text::join_non_empty([&state, &node.faults.text()]), &rack]);
+    // In the matrix, a box shows the zone.
+    let zone = node.zone.as_ref().filter(|_| has_partition_rows(&props.screen, &ui.guide));
+    let zone = zone.map(|zone| format!("zone {zone}")).unwrap_or_default();
+    let status_text = text::join_non_empty([&text::join_non_empty([&state, &node.faults.text()]), &zone]);
     let is_down = node.state == NodeState::Down;
     let is_selected = props.selection == Some(Selection::Node { id: node.id });
     let name = node.name();
@@ -133,15 +136,17 @@ fn replicas(props: &ClusterProps, node: &Rc<Node>, layout: &TopicLayout<'_>, is_
             }
             _ => None,
         };
-        let is_leader = partition.leader == node.id;
-        let consumers = layout.consumers.iter().filter(|consumer| is_leader && consumer.partition == partition.index);
+        let reads_here = |consumer: &&ConsumerPosition| {
+            consumer.partition == partition.index && consumer.read_replica.unwrap_or(partition.leader) == node.id
+        };
+        let consumers = layout.consumers.iter().filter(reads_here);
         let replica = partition.replicas.iter().find(|replica| replica.broker == node.id);
         let state = replica.map(|replica| describe(partition, replica, node, props.screen.clock.now_micros));
         html! {
             <ReplicaCell key={format!("{}-{}", topic.name, partition.index)} line={layout.line + column} {detail}
                 topic={topic.name.clone()} partition={partition.clone()} tape={layout.tapes.get(column).cloned()}
                 broker={node.id} {state} consumers={consumers.cloned().collect::<Vec<_>>()} selected={selected_batch}
-                {is_busy} />
+                {is_busy} has_zones={!props.screen.zones.is_empty()} />
         }
     };
     html! { { for topic.partitions.iter().enumerate().map(cell) } }

@@ -142,7 +142,8 @@ pub fn consumers(topic: &str, groups: &[Rc<Group>]) -> Vec<ConsumerPosition> {
             consumers.extend(assigned.filter_map(|assigned| {
                 let partition = assigned.partition;
                 let offset = assigned.position?;
-                Some(ConsumerPosition { partition, offset, index, name: member.client_id.clone() })
+                let read_replica = assigned.read_replica;
+                Some(ConsumerPosition { partition, offset, index, read_replica, name: member.client_id.clone() })
             }));
         }
     }

@@ -11,13 +11,13 @@ mod records;
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_page::state::summary::racks;
+use shore_page::state::summary::zones;
 use shore_page::state::{Selection, Tapes};
 use shore_sim::{Action, RestartAction};
 use shore_view::message::{Outage, Screen};
 use yew::prelude::*;
 
-use self::brokers::rack_rows;
+use self::brokers::site_rows;
 use self::footer::{high_watermarks, lag_bars};
 use self::heads::heads;
 use self::internal::InternalTopics;
@@ -28,6 +28,7 @@ use crate::ui::browser;
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::learn::TermButton;
 use crate::ui::measure::use_size;
+use crate::ui::stage::zone::SIDE_WIDTHS;
 
 #[derive(PartialEq, Properties)]
 pub struct ClusterProps {
@@ -40,13 +41,16 @@ pub struct ClusterProps {
     pub listed_topic: Option<Rc<str>>,
     /// Changes when the clock jumps.
     pub jumps: u32,
+    /// Each zone is a band that also has its clients.
+    pub has_bands: bool,
 }
 
 #[component]
 pub fn ClusterMatrix(props: &ClusterProps) -> Html {
     let ui = use_ui();
     let container = use_node_ref();
-    let (width, _) = use_size(&container);
+    let (full_width, _) = use_size(&container);
+    let width = if props.has_bands { full_width - SIDE_WIDTHS } else { full_width };
     let screen = &props.screen;
     let (internal, topics): (Vec<_>, Vec<_>) = screen.topics.iter().cloned().partition(|topic| topic.internal);
     let layout = MatrixLayout::new(&ui, props, &topics, width);
@@ -65,7 +69,7 @@ pub fn ClusterMatrix(props: &ClusterProps) -> Html {
                     { matrix(&ui, props, &layout, is_busy) }
                     if let Some((topic, partition)) = selected.filter(|(topic, _)| !topic.internal) {
                         <div class="card selected-partition">
-                            { partition_row(props, topic, partition, width, true) }
+                            { partition_row(props, topic, partition, full_width, true) }
                         </div>
                     }
                 }
@@ -113,11 +117,11 @@ fn matrix(ui: &Ui, props: &ClusterProps, layout: &MatrixLayout<'_>, is_busy: boo
         has_many_brokers.then_some("dense"),
         layout.is_narrow.then_some("narrow")
     );
-    let racks = racks::of(&props.screen);
+    let sites = zones::sites(&props.screen);
     html! {
         <div {class} style={(!is_stacked).then(|| layout.grid_style())}>
             { heads(ui, props, &layout.topics) }
-            <>{ for racks.iter().map(|rack| rack_rows(ui, props, rack, &layout.topics, is_busy)) }</>
+            <>{ for sites.iter().map(|site| site_rows(ui, props, site, &layout.topics, is_busy)) }</>
             if !is_stacked && ui.guide.explains("high watermark") {
                 <div class="watermarks" aria-hidden="true">{ for layout.topics.iter().flat_map(high_watermarks) }</div>
             }

@@ -99,7 +99,9 @@ impl WireChecker {
         let mut broken = Vec::new();
         let name = self.topics.name(key.0).unwrap_or_default();
         let partition_name = format!("{name}-{}", key.1);
-        if let Some(offset) = request.too_low_offsets.get(&key).filter(|_| response.error_code == 0) {
+        // As in Apache Kafka, a leader names a follower that still has the offset, without looking at its own log.
+        let has_read = response.error_code == 0 && response.preferred_read_replica < 0;
+        if let Some(offset) = request.too_low_offsets.get(&key).filter(|_| has_read) {
             broken.push((LOG_START, format!("a fetch of {partition_name} from {offset} did not fail")));
         }
         if let Some((requested, newest)) = request.stale_epochs.get(&key).filter(|_| !records.is_empty()) {

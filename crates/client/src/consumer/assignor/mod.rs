@@ -1,5 +1,6 @@
 //! Kafka's partition assignors: range, round-robin, sticky and cooperative sticky.
 
+mod range;
 mod sticky;
 
 use std::collections::BTreeMap;
@@ -8,7 +9,10 @@ use bytes::Bytes;
 use core::fmt;
 use shore_base::{Collect, SmallSort};
 
-use crate::cluster::TopicPartition;
+use crate::cluster::{Racks, TopicPartition};
+
+/// For each topic, the racks of each of its partitions.
+pub type Topics = BTreeMap<String, Vec<Racks>>;
 
 /// The strategy with which a group's leader assigns partitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,17 +52,17 @@ impl Assignor {
         matches!(self, Self::CooperativeSticky)
     }
 
-    /// Assigns partitions to members. `counts` has the number of partitions of each existing topic.
-    pub fn assign(self, counts: &BTreeMap<String, i32>, members: &[Member]) -> BTreeMap<String, Vec<TopicPartition>> {
+    /// Assigns partitions to members. `topics` has those that exist.
+    pub fn assign(self, topics: &Topics, members: &[Member]) -> BTreeMap<String, Vec<TopicPartition>> {
         let mut members: Vec<&Member> = members.iter().collect();
         members.small_sort_by(|a, b| a.sort_key().cmp(&b.sort_key()));
         let mut assignment: BTreeMap<String, Vec<TopicPartition>> =
             members.iter().map(|member| (member.id.clone(), Vec::new())).collect_map();
         match self {
-            Self::Range => range(counts, &members, &mut assignment),
-            Self::RoundRobin => round_robin(counts, &members, &mut assignment),
-            Self::Sticky => sticky::assign(counts, &members, &mut assignment, false),
-            Self::CooperativeSticky => sticky::assign(counts, &members, &mut assignment, true),
+            Self::Range => range::assign(topics, &members, &mut assignment),
+            Self::RoundRobin => round_robin(topics, &members, &mut assignment),
+            Self::Sticky => sticky::assign(topics, &members, &mut assignment, false),
+            Self::CooperativeSticky => sticky::assign(topics, &members, &mut assignment, true),
         }
         assignment
     }
@@ -80,12 +84,21 @@ pub struct Member {
     /// The partitions that the member has kept, and the generation in which it got them, or -1.
     pub owned: Vec<TopicPartition>,
     pub generation: i32,
+    pub rack: Option<String>,
 }
 
 impl Default for Member {
     fn default() -> Self {
         let id = String::new();
-        Self { id, instance_id: None, topics: Vec::new(), user_data: None, owned: Vec::new(), generation: -1 }
+        Self {
+            id,
+            instance_id: None,
+            topics: Vec::new(),
+            user_data: None,
+            owned: Vec::new(),
+            generation: -1,
+            rack: None,
+        }
     }
 }
 
@@ -96,6 +109,11 @@ impl Member {
             Some(id) => (false, id),
             None => (true, &self.id),
         }
+    }
+
+    /// Whether one of these racks is the member's. A member without a rack has no preference.
+    fn is_near(&self, racks: &Racks) -> bool {
+        self.rack.as_deref().is_none_or(|rack| racks.contains(rack))
     }
 
     fn subscribes_to(&self, topic: &str) -> bool {
@@ -110,34 +128,22 @@ fn assign_to(assignment: &mut Assignment, member: &Member, tp: TopicPartition) {
     assignment.get_mut(&member.id).expect("every member has an entry").push(tp);
 }
 
-/// Splits each topic into ranges of consecutive partitions. If they differ in size, the first members get the larger
-/// ones.
-fn range(counts: &BTreeMap<String, i32>, members: &[&Member], assignment: &mut Assignment) {
-    for (topic, &count) in counts {
-        let subscribers: Vec<&&Member> = members.iter().filter(|member| member.subscribes_to(topic)).collect();
-        let shares = subscribers.len() as i32;
-        if shares == 0 {
-            continue;
-        }
-        let mut next = 0;
-        for (index, member) in subscribers.into_iter().enumerate() {
-            let share = count / shares + i32::from((index as i32) < count % shares);
-            for partition in next..next + share {
-                assign_to(assignment, member, TopicPartition::new(topic.clone(), partition));
-            }
-            next += share;
-        }
-    }
+/// Whether the racks of the members can improve an assignment: some member is in the rack of a replica, and some
+/// partition lacks a replica in a rack.
+fn do_racks_matter<'a>(members: &[&Member], mut partitions: impl Iterator<Item = &'a Racks> + Clone) -> bool {
+    let all_racks = partitions.clone().flatten().map(|rack| &**rack).collect_set();
+    let is_any_near = members.iter().filter_map(|member| member.rack.as_deref()).any(|rack| all_racks.contains(rack));
+    is_any_near && partitions.any(|racks| racks.len() < all_racks.len())
 }
 
 /// Assigns the partitions of all topics round-robin.
-fn round_robin(counts: &BTreeMap<String, i32>, members: &[&Member], assignment: &mut Assignment) {
+fn round_robin(topics: &Topics, members: &[&Member], assignment: &mut Assignment) {
     let mut cursor = 0;
-    for (topic, &count) in counts {
+    for (topic, partitions) in topics {
         if !members.iter().any(|member| member.subscribes_to(topic)) {
             continue;
         }
-        for partition in 0..count {
+        for partition in 0..partitions.len() as i32 {
             while !members[cursor % members.len()].subscribes_to(topic) {
                 cursor += 1;
             }
@@ -156,8 +162,8 @@ mod tests {
         Member { id: id.into(), topics: topics.iter().map(|topic| (*topic).to_owned()).collect(), ..Member::default() }
     }
 
-    fn counts(topics: &[(&str, i32)]) -> BTreeMap<String, i32> {
-        topics.iter().map(|(topic, count)| ((*topic).to_owned(), *count)).collect()
+    fn counts(topics: &[(&str, i32)]) -> Topics {
+        topics.iter().map(|(topic, count)| ((*topic).to_owned(), vec![Racks::new(); *count as usize])).collect()
     }
 
     fn format_assignment(assignment: &BTreeMap<String, Vec<TopicPartition>>) -> String {
@@ -237,11 +243,12 @@ mod tests {
     /// Assignments of Java's assignors (kafka-clients 4.3.1) for random groups. A line has the assignor, the number of
     /// partitions of each topic, the members as `id/instance/topics/generation:owned`, and the partitions that each
     /// member got. For the sticky assignors, consecutive lines are rounds in which members, topics and previous
-    /// assignments change.
+    /// assignments change. With racks, a topic lists those of each partition, and a member ends with `/rack`.
     const JAVA_ASSIGNMENTS: &[(&str, &str)] = &[
         ("equal subscriptions", include_str!("equal.txt")),
         ("different subscriptions", include_str!("different.txt")),
         ("cooperative, equal and different subscriptions", include_str!("cooperative.txt")),
+        ("racks", include_str!("racks.txt")),
     ];
 
     #[test]
@@ -251,8 +258,7 @@ mod tests {
                 let (group, expected) = line.split_once(" =").expect("an assignment");
                 let mut words = group.split(' ');
                 let assignor = words.next().and_then(Assignor::from_name).expect("an assignor");
-                let topics = words.next().expect("topics").split(',').map(|topic| topic.split_at(1));
-                let topics = topics.map(|(topic, count)| (topic.to_owned(), count.parse().expect("a count"))).collect();
+                let topics = words.next().expect("topics").split(',').map(parse_topic).collect();
                 let members: Vec<Member> = words.map(|word| parse_member(word, assignor)).collect();
                 let shares = assignor.assign(&topics, &members);
                 let format_share = |id: &str| {
@@ -266,6 +272,17 @@ mod tests {
         }
     }
 
+    /// Parses `a3`, or `a:xy.yz.x`.
+    fn parse_topic(word: &str) -> (String, Vec<Racks>) {
+        let (topic, rest) = word.split_at(1);
+        let racks = |letters: &str| letters.chars().map(|rack| rack.to_string().into()).collect();
+        let partitions = match rest.strip_prefix(':') {
+            Some(list) => list.split('.').map(racks).collect(),
+            None => vec![Racks::new(); rest.parse().expect("a count")],
+        };
+        (topic.to_owned(), partitions)
+    }
+
     fn parse_member(word: &str, assignor: Assignor) -> Member {
         let mut parts = word.split('/');
         let mut next = || parts.next().expect("four parts");
@@ -277,6 +294,7 @@ mod tests {
             id: id.to_owned(),
             instance_id: (instance != "-").then(|| instance.to_owned()),
             topics: topics.chars().map(String::from).collect(),
+            rack: parts.next().map(str::to_owned),
             ..Member::default()
         };
         if let Some((generation, owned)) = previous.split_once(':') {

@@ -210,6 +210,9 @@ impl Application for ConsumerApp {
 
     fn run(&mut self, context: &mut Context<'_>) {
         let clock = context.clock;
+        if self.spec.is_rack_aware {
+            self.consumer.set_rack(context.host.zone().unwrap_or_default());
+        }
         if self.paused {
             self.pause_assigned(clock.now);
         }

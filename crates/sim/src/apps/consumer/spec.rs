@@ -45,6 +45,8 @@ pub struct ConsumerSpec {
     pub fetch_min_bytes: u32,
     /// `fetch.max.wait.ms`
     pub fetch_max_wait: Duration,
+    /// `client.rack` is the zone of the consumer.
+    pub is_rack_aware: bool,
     /// `max.poll.records`. With `None`, it depends on the pace, and is at most Kafka's default.
     pub max_poll_records: Option<u32>,
     /// `max.poll.interval.ms`
@@ -101,6 +103,7 @@ const LIMITED_FIELDS: &[(&str, &[GroupProtocol], &str)] = &[
     ("commit-on-revoke", &[Classic, Consumer], "it acknowledges each record"),
     ("fetch-min-bytes", &[Classic, Consumer], "use another protocol"),
     ("fetch-max-wait", &[Classic, Consumer], "use another protocol"),
+    ("rack-aware", &[Classic, Consumer], "share consumers always fetch from the leader"),
     ("max-poll-records", &[Classic, Consumer], "use another protocol"),
     ("max-poll-interval", &[Classic, Consumer], "use another protocol"),
     ("instance", &[Classic, Consumer], "share groups have no static members"),
@@ -176,6 +179,7 @@ impl ConsumerSpec {
             commits_on_revoke: false,
             fetch_min_bytes: defaults.fetch_min_bytes.unsigned_abs(),
             fetch_max_wait: defaults.fetch_max_wait,
+            is_rack_aware: false,
             max_poll_records: None,
             max_poll_interval: defaults.max_poll_interval,
             fails_on: None,
@@ -229,7 +233,7 @@ impl AppSpec for ConsumerSpec {
     const DOC: &'static str = "Adds a simulated consumer that processes `pace` records per second. With `protocol=consumer` \
         or `protocol=share`, the configs of its group replace some fields. With an Avro `schema`, it fails on the values \
         that this schema cannot read. `commit` and `commit-every` replace automatic commits with manual ones, and \
-        `commit-on-revoke` adds a rebalance listener that commits.";
+        `commit-on-revoke` adds a rebalance listener that commits. With `rack-aware`, its `client.rack` is its zone.";
     const EXAMPLES: &'static [&'static str] = &[
         "add-consumer name=a group=g topics=x,y pace=50 assignors=range,cooperative-sticky reset=earliest isolation=read_committed auto-commit=off commit=before session-timeout=45s instance=i1 fails-on=broken on-error=dead-letter",
         "add-consumer name=a group=g topics=x pace=0 protocol=consumer remote-assignor=range reset=earliest isolation=read_uncommitted auto-commit=5s on-error=retry",
@@ -300,6 +304,7 @@ impl ConsumerSpec {
         fields.set("commit-on-revoke", &mut spec.commits_on_revoke)?;
         fields.set("fetch-min-bytes", &mut spec.fetch_min_bytes)?;
         fields.set("fetch-max-wait", &mut spec.fetch_max_wait)?;
+        fields.set("rack-aware", &mut spec.is_rack_aware)?;
         fields.set("max-poll-records", &mut spec.max_poll_records)?;
         fields.set("max-poll-interval", &mut spec.max_poll_interval)?;
         fields.set("session-timeout", &mut spec.session_timeout)?;
@@ -345,6 +350,7 @@ impl ConsumerSpec {
             .field("commit-on-revoke", &self.commits_on_revoke.then_some(true))
             .field("fetch-min-bytes", &unless_default(self.fetch_min_bytes, defaults.fetch_min_bytes))
             .field("fetch-max-wait", &unless_default(self.fetch_max_wait, defaults.fetch_max_wait))
+            .field("rack-aware", &self.is_rack_aware.then_some(true))
             .field("max-poll-records", &self.max_poll_records)
             .field("max-poll-interval", &unless_default(self.max_poll_interval, defaults.max_poll_interval))
     }

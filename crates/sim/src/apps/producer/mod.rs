@@ -437,7 +437,7 @@ fn save_next_record(files: &mut LocalFiles, number: u64) {
     files.sync();
 }
 
-fn saved_next_record(files: &LocalFiles) -> u64 {
+pub(crate) fn saved_next_record(files: &LocalFiles) -> u64 {
     let saved = files.read(NEXT_RECORD_FILE).and_then(|content| content.first_chunk());
     saved.map_or(0, |bytes| u64::from_be_bytes(*bytes))
 }

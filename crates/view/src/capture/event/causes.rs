@@ -144,6 +144,7 @@ impl Earlier<'_> {
                 true
             }
             (Subject::Node(id, _), _) => *id == node,
+            (Subject::Zone(_, nodes), _) => nodes.contains(&node),
             _ => false,
         })
     }

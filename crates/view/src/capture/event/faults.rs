@@ -2,7 +2,7 @@
 
 use shore_history::faults::SLOW_LINK;
 use shore_ledger::{Loss, Outcome};
-use shore_sim::{Action, AdminAction, ClientAction, LinkAction, LinkEnd, NodeAction, RuleEffect};
+use shore_sim::{Action, AdminAction, ClientAction, LinkAction, LinkEnd, NodeAction, RuleEffect, ZoneAction};
 use shore_wire::api::ApiKey;
 
 use crate::message::{EventEntry, EventType, Screen, Subject};
@@ -16,6 +16,7 @@ pub fn describe_action(action: &Action, screen: &Screen) -> Option<EventEntry> {
     };
     match action {
         Action::Link(action) => describe_link_action(action, screen),
+        Action::Zone(action) => describe_zone_action(action, screen),
         Action::Node(node, action) => {
             let (kind, text) = describe_node_action(action)?;
             Some(EventEntry::new(kind, screen.node_subject(node.0), text))
@@ -114,6 +115,32 @@ fn describe_link_action(action: &LinkAction, screen: &Screen) -> Option<EventEnt
     };
     let kind = if is_fault { EventType::FaultSet { other } } else { EventType::FaultCleared { other } };
     Some(EventEntry::new(kind, subject(end), text))
+}
+
+fn describe_zone_action(action: &ZoneAction, screen: &Screen) -> Option<EventEntry> {
+    let fault = EventType::FaultSet { other: None };
+    let repair = EventType::FaultCleared { other: None };
+    let (zone, kind, text) = match action {
+        ZoneAction::Kill { zone } => (zone, fault, "Failed, with all its nodes and clients".to_owned()),
+        ZoneAction::Start { zone } => (zone, repair, "Started again".to_owned()),
+        ZoneAction::Isolate { zone } => (zone, fault, "Isolated from the other zones".to_owned()),
+        ZoneAction::Reconnect { zone } => (zone, repair, "Connected to the other zones again".to_owned()),
+        ZoneAction::SetLatency { latency, between } => {
+            let [zone, other] = &between[..] else { return None };
+            let latency = text::duration(latency.as_micros() as u64);
+            (zone, EventType::ConfigChanged, format!("Has a latency of {latency} to zone {other}"))
+        }
+        ZoneAction::Set { of, zone } => {
+            let subject = match of {
+                LinkEnd::Node(node) => screen.node_subject(node.0),
+                LinkEnd::Client(name) => Subject::Client(name.as_str().into()),
+            };
+            let text = zone.as_ref().map_or("Moved to its default zone".to_owned(), |it| format!("Moved to zone {it}"));
+            return Some(EventEntry::new(EventType::ConfigChanged, subject, text));
+        }
+    };
+    let nodes = screen.nodes.iter().filter(|node| node.zone.as_deref() == Some(zone)).map(|node| node.id);
+    Some(EventEntry::new(kind, Subject::Zone(zone.as_str().into(), nodes.collect()), text))
 }
 
 pub fn describe_loss(loss: &Loss) -> EventEntry {

@@ -57,6 +57,7 @@ pub(super) fn producer(
         last_sent,
         last_error: errors.get(&actor.name).cloned(),
         access: ClientAccess::default(),
+        zone: actor.zone.as_deref().map(Into::into),
         transactions: transactions.as_ref().map(transactions_of),
         settings: settings(actor),
         is_restarting: actor.next_spec.is_some(),
@@ -314,6 +315,7 @@ fn simulated_member(actor: &ActorSnapshot) -> Member {
     member.member_id = member_id.as_str().into();
     member.state = (*state).into();
     member.settings = settings(actor);
+    member.zone = actor.zone.as_deref().map(Into::into);
     member.is_manual = matches!(&actor.spec, Some(ClientSpec::Consumer(spec)) if spec.is_manual);
     member.assignment = partitions.iter().map(assigned).collect();
     member
@@ -326,5 +328,6 @@ fn assigned(partition: &PartitionSnapshot) -> AssignedPartition {
         position: partition.position,
         lag: None,
         ownership: Ownership::Owned,
+        read_replica: partition.read_replica,
     }
 }

@@ -36,6 +36,8 @@ pub fn screen(snapshot: &Snapshot, nodes: &Nodes, ledger: &Ledger, errors: &Erro
         counts_since_reload: false,
         cluster_id: metadata.map_or("".into(), |view| view.cluster_id.to_string().into()),
         nodes: snapshot.nodes.iter().map(|node| Rc::new(self::node(node, nodes, snapshot.nodes.len()))).collect(),
+        zones: Vec::new(),
+        has_replica_selector: false,
         topics: topics.iter().map(|view| Rc::new(topics::topic(view, nodes, ledger, snapshot.now))).collect(),
         producers: snapshot
             .actors
@@ -68,7 +70,7 @@ fn node(node: &NodeSnapshot, nodes: &Nodes, node_count: usize) -> Node {
             snapshot::NodeState::Stopping => NodeState::Stopping,
         },
         is_active: node.state == snapshot::NodeState::Ready && quorum.leader == Some(node.id.0),
-        rack: node.rack.as_deref().map(Into::into),
+        zone: node.zone.as_deref().map(Into::into),
         epoch: quorum.epoch,
         metadata_end: quorum.end_offset,
         is_fenced: node.is_broker && registered.is_none_or(|broker| broker.is_fenced),

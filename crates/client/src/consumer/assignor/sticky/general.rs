@@ -17,7 +17,7 @@ pub(super) struct General<'a> {
     by_size: BTreeSet<(usize, usize)>,
     /// The owner of a partition in a generation before the last one.
     previous_owner: BTreeMap<usize, usize>,
-    /// Whether a member had partitions of a topic that it no longer subscribes to.
+    /// Whether a member had partitions of a topic that it no longer subscribes to, or outside its rack.
     has_revoked: bool,
     /// The source and destination of moved partitions.
     moves: BTreeMap<usize, (usize, usize)>,
@@ -29,7 +29,7 @@ impl<'a> General<'a> {
         let mut has_revoked = false;
         for (member, share) in shares.iter_mut().enumerate() {
             share.retain(|partition| {
-                let keeps = group.subscribes_to(member, *partition);
+                let keeps = group.subscribes_to(member, *partition) && group.is_near(member, *partition);
                 has_revoked |= !keeps;
                 keeps
             });
@@ -70,8 +70,13 @@ impl<'a> General<'a> {
             all.iter().copied().filter(|partition| subscribers(*partition) > 1).collect_set();
         let mut unassigned: Vec<usize> =
             all.iter().copied().filter(|partition| self.owner[*partition].is_none()).collect();
-        for partition in &unassigned {
-            self.assign_to_smallest(*partition);
+        for &partition in &unassigned {
+            self.assign_to_smallest(partition, Group::is_near);
+        }
+        for &partition in &unassigned {
+            if self.owner[partition].is_none() {
+                self.assign_to_smallest(partition, |_, _, _| true);
+            }
         }
         all.retain(|partition| movable.contains(partition));
         unassigned.retain(|partition| movable.contains(partition));
@@ -92,8 +97,9 @@ impl<'a> General<'a> {
         self.shares
     }
 
-    fn assign_to_smallest(&mut self, partition: usize) {
-        let receiver = self.by_size.iter().copied().find(|(_, member)| self.group.subscribes_to(*member, partition));
+    fn assign_to_smallest(&mut self, partition: usize, accepts: fn(&Group<'a>, usize, usize) -> bool) {
+        let can_take = |member| self.group.subscribes_to(member, partition) && accepts(self.group, member, partition);
+        let receiver = self.by_size.iter().copied().find(|(_, member)| can_take(*member));
         if let Some((size, member)) = receiver {
             self.by_size.remove(&(size, member));
             self.shares[member].push(partition);

@@ -4,6 +4,9 @@
 //! the rest is distributed round-robin. If not ([`General`]), free partitions go to the members with the fewest, and
 //! partitions move between members as long as that improves the balance.
 //!
+//! With racks (KIP-881), a member keeps no partition without a replica in its rack, and free partitions first go to
+//! members in their racks. The balance has priority.
+//!
 //! The result equals that of Java's assignor. Otherwise, partitions would move each time that the leadership of a group
 //! changes between this client and a Java client.
 
@@ -15,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use shore_base::Collect;
 use shore_base::java::{hash_map_bucket, string_hash};
 
-use super::{Assignment, Member, assign_to};
+use super::{Assignment, Member, Racks, Topics, assign_to, do_racks_matter};
 use crate::cluster::TopicPartition;
 use crate::consumer::protocol;
 use constrained::Constrained;
@@ -27,6 +30,8 @@ struct Group<'a> {
     partitions: Vec<TopicPartition>,
     /// The number of partitions of each topic.
     counts: &'a BTreeMap<String, i32>,
+    /// The racks of each partition. Empty unless racks matter.
+    racks: Vec<&'a Racks>,
     /// The previous partitions that each member reports, and their generation.
     previous: Vec<(i32, Vec<TopicPartition>)>,
     /// The previous partitions of each member, without those that a member of a newer generation claims.
@@ -42,16 +47,20 @@ struct Plan {
     moving: BTreeSet<usize>,
 }
 
-pub fn assign(counts: &BTreeMap<String, i32>, members: &[&Member], assignment: &mut Assignment, cooperative: bool) {
+pub fn assign(topics: &Topics, members: &[&Member], assignment: &mut Assignment, cooperative: bool) {
     if members.is_empty() {
         return;
     }
-    let used: BTreeMap<String, i32> = counts
+    let used: BTreeMap<String, i32> = topics
         .iter()
-        .filter(|(topic, count)| **count > 0 && members.iter().any(|member| member.subscribes_to(topic)))
-        .map(|(topic, count)| (topic.clone(), *count))
+        .filter(|(topic, racks)| !racks.is_empty() && members.iter().any(|member| member.subscribes_to(topic)))
+        .map(|(topic, racks)| (topic.clone(), racks.len() as i32))
         .collect_map();
-    let group = Group::new(&used, members, cooperative);
+    let mut group = Group::new(&used, members, cooperative);
+    let racks = used.keys().flat_map(|topic| &topics[topic]);
+    if do_racks_matter(members, racks.clone()) {
+        group.racks = racks.collect();
+    }
     let Plan { shares, moving } = if group.has_equal_subscriptions() {
         Constrained::new(&group).balance()
     } else {
@@ -76,7 +85,15 @@ impl<'a> Group<'a> {
         let partitions: Vec<TopicPartition> = counts.iter().flat_map(topic_partitions).collect();
         let previous_partitions = if cooperative { previous_cooperative } else { previous_eager };
         let previous = members.iter().map(|member| previous_partitions(member)).collect();
-        let mut group = Self { members, partitions, counts, previous, owned: Vec::new(), disputed: BTreeSet::new() };
+        let mut group = Self {
+            members,
+            partitions,
+            counts,
+            racks: Vec::new(),
+            previous,
+            owned: Vec::new(),
+            disputed: BTreeSet::new(),
+        };
         if cooperative {
             (group.owned, group.disputed) = group.cooperative_owners();
         } else {
@@ -157,6 +174,16 @@ impl<'a> Group<'a> {
 
     fn subscribes_to(&self, member: usize, partition: usize) -> bool {
         self.members[member].subscribes_to(self.topic(partition))
+    }
+
+    /// Whether nothing about the racks speaks against this member for a partition.
+    fn is_near(&self, member: usize, partition: usize) -> bool {
+        self.racks.get(partition).is_none_or(|racks| self.members[member].is_near(racks))
+    }
+
+    /// Like [`Self::is_near`], but only for a member that has a rack.
+    fn shares_rack(&self, member: usize, partition: usize) -> bool {
+        self.members[member].rack.is_some() && self.is_near(member, partition)
     }
 
     fn has_equal_subscriptions(&self) -> bool {
