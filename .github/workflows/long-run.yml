@@ -34,6 +34,7 @@ jobs:
           - codecs
           - fuzz
           - clients
+          - mirroring
           - followers
           - advice
           - templates
@@ -41,6 +42,7 @@ jobs:
           - java
           - export
           - predictions
+          - traffic
           - suites
           - librdkafka
           - librdkafka-groups

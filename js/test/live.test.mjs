@@ -273,6 +273,11 @@ for (const { name, topic = 'orders', backlog = 0, millis = 0, handle, run, alsoT
       findings.map(({ title }) => title),
       expected,
     );
+    for (let request = 0; request < 5; request += 1) {
+      await shore.sleep(700);
+      const resolved = (await shore.advice()).filter(({ check, resolved }) => check === 'growing-lag' && resolved);
+      assert.deepEqual(resolved, [], 'a request between two checks resolves nothing');
+    }
     const stuck = findings.find(({ record }) => record);
     if (!stuck) return;
     await consumer.disconnect();

@@ -3,9 +3,9 @@
 use std::cell::Cell;
 use std::rc::Rc;
 
-use shore_page::protocol::Command;
+use shore_page::protocol::{Command, ToWorker};
 use shore_page::state::{App, Dialog, Guide, Msg, Question, Selection};
-use shore_sim::{Action, AdminAction, ClientSpec};
+use shore_sim::{Action, AdminAction, ClientSpec, Side};
 use shore_view::message::Query;
 use yew::prelude::*;
 
@@ -97,6 +97,12 @@ impl Ui {
             let is_copied = browser::copy_to_clipboard(&text).await;
             ui.notify(browser::copy_status(is_copied), !is_copied);
         });
+    }
+
+    /// Makes the screen, the queries and the actions those of this cluster.
+    pub fn show_cluster(&self, side: Side) {
+        self.link.send(&ToWorker::ShowCluster(side));
+        self.send(Msg::Select(None));
     }
 
     /// Selects an item and shows it in the panel.

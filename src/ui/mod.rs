@@ -3,6 +3,7 @@
 mod app;
 mod browser;
 mod clicks;
+mod clusters;
 mod code;
 mod compare;
 mod context;

@@ -7,7 +7,6 @@ use shore_page::state::{App, Tab, WorkerState};
 use yew::prelude::*;
 
 use super::app::{PageProps, PageView};
-use super::code;
 use super::compare::CompareView;
 use super::context::Ui;
 use super::drawer::drawer;
@@ -25,6 +24,7 @@ use super::stage::{Stage, rolling_restart};
 use super::time::TimeBar;
 use super::toolbar::toolbar;
 use super::topics::topics;
+use super::{clusters, code};
 
 pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
     let screen = &app.screen;
@@ -44,6 +44,7 @@ pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html
         Tab::Requests if app.filter.evidence.is_some() => Some("with-metrics"),
         _ => None,
     };
+    let shows_overview = app.shows_overview() || app.shows_both_clusters();
     let class = classes!(
         "work",
         drawer_class,
@@ -51,9 +52,9 @@ pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html
         lesson.is_some().then_some("in-lesson"),
         shows_editor.then_some("with-editor"),
         app.selection.is_some().then_some("with-panel"),
-        ((app.flow.is_shown || app.shows_overview()) && shows_stage).then_some("with-flow")
+        ((app.flow.is_shown || shows_overview) && shows_stage).then_some("with-flow")
     );
-    let has_legend = lesson.is_none() && shows_stage && !shows_editor && !app.shows_overview();
+    let has_legend = lesson.is_none() && shows_stage && !shows_editor && !shows_overview;
     let shared_app = Rc::new(app.clone());
     // Yew matches children from the last one. If their number changed, the editor would lose the focus.
     html! {
@@ -122,6 +123,8 @@ fn stage(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
             }
             if let Some(shown) = app.figure().filter(|_| !app.hides_figure) {
                 { figure(ui, app, shown) }
+            } else if let Some(clusters) = screen.clusters.as_ref().filter(|_| app.shows_both_clusters()) {
+                { clusters::overview(ui, clusters) }
             } else if app.shows_overview() {
                 <Overview screen={screen.clone()} />
             } else if app.flow.is_shown {

@@ -1,8 +1,12 @@
+import com.sun.tools.attach.VirtualMachine;
 import java.io.*;
+import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.*;
 import java.util.concurrent.locks.LockSupport;
+import javax.management.*;
+import javax.management.remote.*;
 import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
@@ -48,6 +52,9 @@ public class Clients {
             }
             case "find-leader" -> {
                 return describePartitions(TOPIC).get(Integer.parseInt(words[1])).leader().id();
+            }
+            case "count-bytes" -> {
+                return countBytes(words[1]);
             }
             default -> throw new IllegalArgumentException("unknown command " + words[0]);
         }
@@ -153,6 +160,34 @@ public class Clients {
 
     static Map<String, Object> clientConfigs() {
         return new HashMap<>(Map.of("bootstrap.servers", bootstrap));
+    }
+
+    /** The bytes of all requests and responses so far, from the metrics of the clients or of the followers. */
+    static long countBytes(String purpose) throws Exception {
+        var own = ManagementFactory.getPlatformMBeanServer();
+        if (purpose.equals("Producing")) return sumBytes(own, "kafka.producer:type=producer-metrics,*");
+        if (purpose.equals("Consuming")) return sumBytes(own, "kafka.consumer:type=consumer-metrics,*");
+        long bytes = 0;
+        for (var process : VirtualMachine.list()) {
+            // The nodes have their properties in the temporary directory of this run.
+            if (!process.displayName().contains(System.getenv("TMPDIR"))) continue;
+            var node = VirtualMachine.attach(process);
+            try (var connector = JMXConnectorFactory.connect(new JMXServiceURL(node.startLocalManagementAgent()))) {
+                bytes += sumBytes(connector.getMBeanServerConnection(), "kafka.server:type=replica-fetcher-metrics,*");
+            }
+            node.detach();
+        }
+        return bytes;
+    }
+
+    static long sumBytes(MBeanServerConnection server, String pattern) throws Exception {
+        long bytes = 0;
+        for (var name : server.queryNames(new ObjectName(pattern), null)) {
+            for (var metric : server.getAttributes(name, new String[] {"incoming-byte-total", "outgoing-byte-total"})) {
+                bytes += ((Number) ((Attribute) metric).getValue()).longValue();
+            }
+        }
+        return bytes;
     }
 
     static void printEvent(String kind, int partition, long offset, long sentMs) {

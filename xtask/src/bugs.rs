@@ -53,6 +53,7 @@ impl<'a> Bug<'a> {
         match crate_name {
             Some("streams") => "pipeline-hunt",
             Some("registry") => "registry-run-hunt",
+            Some("connect") if self.edits[0].file.contains("/mirror/") => "failover-run-hunt",
             Some("connect") => "connect-run-hunt",
             Some("view") => PAGE_CHECKER,
             _ => "hunt",
@@ -97,7 +98,9 @@ pub fn run(words: &[String]) -> Outcome {
         Run::new(&program.to_string_lossy()).args([command, seeds]).env("PLANTED_BUG", bug).output()
     };
     let is_found = |result: &str| {
-        ["seed ", "cluster ", "pipeline ", "registry-run ", "connect-run "].iter().any(|kind| result.starts_with(kind))
+        ["seed ", "cluster ", "pipeline ", "registry-run ", "connect-run ", "failover-run "]
+            .iter()
+            .any(|kind| result.starts_with(kind))
     };
     let commands: BTreeSet<_> = bugs.iter().filter(|bug| is_chosen(bug)).map(Bug::hunt_command).collect();
     for command in commands {

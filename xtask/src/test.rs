@@ -38,12 +38,13 @@ pub const TESTS: &[Part] = &[
     },
     Part {
         name: "seeds",
-        about: "Simulated runs with faults: 20 of a cluster, and a few with Streams, the registry and Connect",
+        about: "Simulated runs with faults: 20 of a cluster, and a few with Streams, the registry, Connect and failovers",
         needs: &[],
         run: || {
             native::program("shore-check")?.args(["clusters", "20"]).go()?;
             native::program("shore-check")?.args(["pipelines", "4"]).go()?;
             native::program("shore-check")?.args(["connect-runs", "2"]).go()?;
+            native::program("shore-check")?.args(["failover-runs", "2"]).go()?;
             native::program("shore-check")?.args(["registry-runs", "4"]).go()
         },
     },
@@ -215,6 +216,16 @@ pub const LONG_RUN: &[Part] = &[
         run: || native::script("tests/clients/run.mjs")?.go(),
     },
     Part {
+        name: "mirroring",
+        about: "Kafka's MirrorMaker reads our formats and runs between two brokers, and 300 failovers with faults pass",
+        needs: &[setup::node, setup::java],
+        run: || {
+            Run::line("cargo build --locked --example mirror_records").go()?;
+            native::script("tests/mirror/run.mjs")?.go()?;
+            native::simulator().args(["failover-runs", "300"]).go()
+        },
+    },
+    Part {
         name: "followers",
         about: "The Java client and librdkafka read from a follower in their rack",
         needs: &[setup::node, setup::python, setup::java],
@@ -261,6 +272,15 @@ pub const LONG_RUN: &[Part] = &[
         run: || {
             Run::line("cargo test --locked -p shore-experiment --test it -- --ignored predictions").go()?;
             Run::line("node tests/predictions/run.mjs target/tmp/predictions.json").go()
+        },
+    },
+    Part {
+        name: "traffic",
+        about: "The bytes of producing, replication and consuming are within 10 % of Apache Kafka's",
+        needs: &[setup::node, setup::java],
+        run: || {
+            Run::line("cargo test --locked -p shore-sim --test it -- --ignored traffic_predictions").go()?;
+            Run::line("node tests/predictions/traffic.mjs target/tmp/traffic.json").go()
         },
     },
     Part {

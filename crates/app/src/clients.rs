@@ -71,6 +71,11 @@ impl Clients {
         id
     }
 
+    /// Makes a client that was just opened a part of the application's own actor, without a card.
+    pub fn hide(&mut self, id: ClientId) {
+        self.outputs.retain(|output| !matches!(output, ClientOutput::Opened { client, .. } if *client == id));
+    }
+
     /// `None` once the client is closed.
     pub fn get(&self, id: ClientId) -> Option<&AnyClient> {
         self.open.get(&id).map(|open| &open.client)

@@ -1,6 +1,7 @@
 //! What an application reports to observers.
 
 use std::fmt;
+use std::ops::Range;
 
 use bytes::Bytes;
 use shore_client::{ClientError, ConsumerEvent, ProducerEvent, SendId, SendProgress, TopicPartition, TransactionCall};
@@ -16,6 +17,8 @@ pub enum ActorEvent {
     /// The queued records with these numbers were computed from records that the application has read. Only from
     /// clients that track records.
     Derived(Vec<(u64, Source)>),
+    /// MirrorMaker has copied records from the other cluster. Only in a world that tracks records.
+    Copied(Vec<CopiedRange>),
     /// The records with these numbers were acknowledged. `base_offset` is the offset of the first one, or -1 if the
     /// broker did not return it: with `acks=0`, and for a duplicate that it no longer remembers.
     Acknowledged { topic: String, partition: i32, base_offset: i64, numbers: Vec<u64> },
@@ -70,6 +73,25 @@ pub struct Source {
     pub topic: std::sync::Arc<str>,
     pub partition: i32,
     pub offset: i64,
+}
+
+/// Consecutive records of the other cluster, whose copies are consecutive too.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CopiedRange {
+    pub source: TopicPartition,
+    /// An empty range only tells how far the source has been read.
+    pub originals: Range<i64>,
+    /// The copies are in the partition with the same number.
+    pub topic: String,
+    pub first_offset: i64,
+}
+
+impl CopiedRange {
+    /// Whether the copy of a record extends this range.
+    pub fn is_followed_by(&self, source: &TopicPartition, original: i64, copy: i64) -> bool {
+        let is_next = original == self.originals.end && copy - self.first_offset == original - self.originals.start;
+        is_next && self.source == *source
+    }
 }
 
 /// Why a producer has given up on records.

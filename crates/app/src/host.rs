@@ -31,6 +31,21 @@ pub trait Host: LogDirectories {
     fn zone(&self) -> Option<&str> {
         None
     }
+
+    /// `None` unless the page has two clusters.
+    fn other_cluster(&self) -> Option<&OtherCluster> {
+        None
+    }
+}
+
+/// The cluster in which an application does not run.
+#[derive(Clone, Debug)]
+pub struct OtherCluster {
+    pub name: String,
+    /// What the application's own cluster is called.
+    pub own_name: String,
+    /// The defaults of the clients that connect to it.
+    pub client: ClientConfig,
 }
 
 /// The current virtual time and wall time.
@@ -51,6 +66,8 @@ pub struct Environment {
     pub client: ClientConfig,
     /// Like the addresses in `client`, for `--bootstrap-controller`.
     pub controllers: Vec<(String, u16)>,
+    /// Its name is a host name for its brokers.
+    pub other_cluster: Option<OtherCluster>,
     /// The standard input and output are a terminal.
     pub is_interactive: bool,
 }

@@ -18,9 +18,11 @@ mod state;
 
 pub use application::{Application, ApplicationSpec, Output, ProcessEvent, ProcessId, Signal};
 pub use clients::{ClientId, ClientOutput, Clients};
-pub use event::{ActionId, ActorEvent, SendFailure, Source, TransactionStep, consumer_event, producer_event};
+pub use event::{
+    ActionId, ActorEvent, CopiedRange, SendFailure, Source, TransactionStep, consumer_event, producer_event,
+};
 pub use files::LocalFiles;
-pub use host::{Clock, Context, Environment, Host, LogDirectories};
+pub use host::{Clock, Context, Environment, Host, LogDirectories, OtherCluster};
 pub use http::{HttpRequest, HttpResponse, RequestId};
 pub use pending_work::{PendingBatch, PendingOffset, PendingRecord, PendingWork};
 pub use shore_external as external;

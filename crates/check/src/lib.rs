@@ -12,6 +12,8 @@
 //! - A *pipeline* run adds a Kafka Streams application to a cluster run. A *registry run* adds clients of the schema
 //!   registry, and a *connect run* adds workers of Kafka Connect.
 //!
+//! A *failover run* (`failover`) has two clusters and MirrorMaker, with a swarm and invariants of its own.
+//!
 //! `cargo xtask bugs` tests the invariants: it injects the bugs of `bugs.txt` one at a time, and expects each to be
 //! caught.
 //!
@@ -68,6 +70,8 @@
 //! | 57 | A new transaction or share coordinator waits until its state is committed |
 //! | 58 | The registry keeps each acknowledged version, and no id names two schemas |
 //! | 59 | Change data capture loses no change, and the bucket has each offset once |
+//! | 60 | After a failover, a translated offset never skips a copied record |
+//! | 61 | MirrorMaker copies every record |
 //!
 //! Other invariants have no number: producers give up only if they must, and ListOffsets returns the ends of the log.
 //! Missing numbers are reserved, for example 50 and 52 for quotas and share groups.
@@ -98,6 +102,7 @@ mod auditor;
 pub mod checker;
 mod cluster;
 mod counts;
+mod failover;
 mod idle;
 mod report;
 mod run;

@@ -24,6 +24,7 @@ usage: cargo xtask sim COMMAND
 
 With `pipeline` in place of `cluster`, the brokers also serve a Kafka Streams application.
 With `registry-run`, they serve the schema registry, and with `connect-run` Kafka Connect.
+A `failover-run` has two clusters and MirrorMaker.
 
   hunt COUNT  runs seeds with one node and with several brokers until one fails
   hashes      prints the table that the replay tests compare with";
@@ -54,10 +55,11 @@ fn run_command(arguments: &[&str]) -> Result<bool, String> {
         _ if command.starts_with("pipeline") => RunSpec::pipeline,
         _ if command.starts_with("registry-run") => RunSpec::registry,
         _ if command.starts_with("connect-run") => RunSpec::connect,
+        _ if command.starts_with("failover-run") => RunSpec::failover,
         _ => RunSpec::single_node,
     };
-    let command =
-        command.replace("pipeline", "cluster").replace("registry-run", "cluster").replace("connect-run", "cluster");
+    let kinds = ["pipeline", "registry-run", "connect-run", "failover-run"];
+    let command = kinds.iter().fold(command.to_string(), |command, kind| command.replace(kind, "cluster"));
     match (command.as_str(), numbers.as_slice()) {
         ("seed" | "cluster", &[seed]) => Ok(replay(scenario(seed))),
         ("seeds" | "clusters", &[count]) => Ok(run_seeds(scenario, 0..count)),

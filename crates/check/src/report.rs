@@ -41,6 +41,23 @@ pub struct RunReport {
 }
 
 impl RunReport {
+    pub(crate) fn empty(spec: RunSpec) -> Self {
+        Self {
+            spec,
+            violations: Vec::new(),
+            trace_hash: None,
+            virtual_time: Instant::ZERO,
+            event_count: 0,
+            disk_calls: 0,
+            counts: Counts::default(),
+            all_records: ReadRecords::default(),
+            committed_records: ReadRecords::default(),
+            log: Vec::new(),
+            trace: Vec::new(),
+            events: Vec::new(),
+        }
+    }
+
     /// Whether all invariants held and nothing panicked.
     pub fn has_passed(&self) -> bool {
         self.violations.is_empty()

@@ -6,6 +6,7 @@ use shore_base::Instant;
 use shore_explore::search::shrink;
 
 use crate::cluster::{Cluster, FaultStep};
+use crate::failover::Plan;
 use crate::report::RunReport;
 use crate::run::Run;
 
@@ -24,6 +25,7 @@ enum RunKind {
     Pipeline,
     Registry,
     Connect,
+    Failover,
 }
 
 impl RunSpec {
@@ -52,6 +54,11 @@ impl RunSpec {
         Self { seed, kind: RunKind::Connect, keeps_trace: false }
     }
 
+    /// A run with two clusters and MirrorMaker.
+    pub fn failover(seed: u64) -> Self {
+        Self { seed, kind: RunKind::Failover, keeps_trace: false }
+    }
+
     /// Adds the trace and the events to the report. The run stays the same.
     pub fn with_trace(self) -> Self {
         Self { keeps_trace: true, ..self }
@@ -59,14 +66,25 @@ impl RunSpec {
 
     /// Runs until the end of the scenario, or until the first violation or panic.
     pub fn run(self) -> RunReport {
+        if self.kind == RunKind::Failover {
+            let (virtual_time, violation) = Plan::of_seed(self.seed).play(self.seed);
+            return RunReport { violations: Vec::from_iter(violation), virtual_time, ..RunReport::empty(self) };
+        }
         let scenario = self.scenario();
         let faults = scenario.plan_faults();
         Run::new(self, scenario).execute(&faults)
     }
 
     /// Returns the planned faults of a failing run, without those that the failure does not need. This takes dozens of
-    /// runs.
+    /// runs. The script of a failover run is short, and stays whole.
     pub fn shortest_script(self) -> Vec<String> {
+        if self.kind == RunKind::Failover {
+            return Plan::of_seed(self.seed)
+                .steps
+                .iter()
+                .map(|(second, action)| format!("@{second}s {action}"))
+                .collect();
+        }
         self.shrink_faults(self.scenario().plan_faults())
     }
 
@@ -82,6 +100,7 @@ impl RunSpec {
             RunKind::Pipeline => Cluster::with_streams(self.seed),
             RunKind::Connect => Cluster::with_connect(self.seed),
             RunKind::Registry => Cluster::with_registry(self.seed),
+            RunKind::Failover => unreachable!("a failover run has its own plan"),
         }
     }
 
@@ -98,6 +117,7 @@ impl fmt::Display for RunSpec {
             RunKind::Cluster => write!(f, "cluster {}", self.seed),
             RunKind::Pipeline => write!(f, "pipeline {}", self.seed),
             RunKind::Connect => write!(f, "connect-run {}", self.seed),
+            RunKind::Failover => write!(f, "failover-run {}", self.seed),
             RunKind::Registry => write!(f, "registry-run {}", self.seed),
         }
     }

@@ -47,7 +47,7 @@ impl<'a> Reader<'a> {
     pub fn describe_unused(&self) -> Option<String> {
         let is_unused = |key: &&str| self.definitions.iter().all(|definition| definition.name != *key);
         let unused: Vec<&str> = self.config.keys().map(String::as_str).filter(is_unused).collect();
-        (!unused.is_empty()).then(|| format!("These configs have no effect here: {}", unused.join(", ")))
+        describe_unused(&unused)
     }
 
     /// Accepts keys whose values do not matter to a model, such as addresses and passwords.
@@ -210,6 +210,10 @@ impl<'a> Reader<'a> {
     fn full_name(&self, key: &str) -> String {
         format!("{}{key}", self.prefix)
     }
+}
+
+pub(crate) fn describe_unused(keys: &[&str]) -> Option<String> {
+    (!keys.is_empty()).then(|| format!("These configs have no effect here: {}", keys.join(", ")))
 }
 
 /// A name without its package.

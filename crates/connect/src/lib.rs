@@ -6,7 +6,7 @@
 //!
 //! - `worker`: the three internal topics, the group of workers, and which tasks run; `rest`: its API
 //! - `task`: the Kafka clients of a task, its offsets and its error handling
-//! - `connectors`: the plugins. They use the models of `shore_app::external`, and know nothing of Kafka's clients
+//! - `connectors`: the plugins. Most use the models of `shore_app::external`, and those in [`mirror`] another cluster
 //! - `config`: each plugin has one function that reads its configs. That also validates and lists them
 
 mod config;
@@ -22,7 +22,7 @@ mod transforms;
 mod worker;
 
 pub use config::Config;
-pub use connectors::{Connector, System};
+pub use connectors::{Connector, System, mirror};
 pub use rest::{put_config_request, request};
 pub use summary::summarize;
 pub use worker::{ConnectorView, Settings, TaskFailure, TaskView, Worker};

@@ -2,13 +2,13 @@
 
 use shore_base::{Duration, NodeId};
 use shore_sim::snapshot::{NodeSnapshot, NodeState};
-use shore_sim::{Action, DiskFault, LinkAction, LinkEnd, NodeAction, World, ZoneAction};
+use shore_sim::{Action, ClusterAction, DiskFault, LinkAction, LinkEnd, NodeAction, World, ZoneAction};
 
 /// From this latency on, the links of a node count as a fault.
 pub const SLOW_LINK: Duration = Duration::from_millis(20);
 
 /// The actions that give another cluster the same disk faults, killed nodes, cut or slow links between nodes, and
-/// faults of zones. They omit clock drift, jitter, rules and the links of clients.
+/// faults of zones and of the link to a second cluster. They omit clock drift, jitter, rules and the links of clients.
 pub fn fault_actions(world: &World) -> Vec<Action> {
     let nodes = world.snapshot().nodes;
     let mut actions: Vec<Action> = nodes.iter().flat_map(|node| faults(node, &nodes)).collect();
@@ -17,6 +17,8 @@ pub fn fault_actions(world: &World) -> Vec<Action> {
         actions.extend(zone.is_isolated.then(|| Action::Zone(ZoneAction::Isolate { zone: name() })));
         actions.extend(zone.is_down.then(|| Action::Zone(ZoneAction::Kill { zone: name() })));
     }
+    let is_link_cut = world.cluster_link().is_some_and(|link| link.is_cut);
+    actions.extend(is_link_cut.then_some(Action::Cluster(ClusterAction::CutLink)));
     actions
 }
 

@@ -93,7 +93,12 @@ impl<W: Watcher> Rebuild<W> {
 
 /// Whether the disks of two worlds have the same contents.
 pub fn has_same_files(one: &World, other: &World) -> bool {
-    one.files().count() == other.files().count()
+    let has_same_second = match (one.second(), other.second()) {
+        (Some(one), Some(other)) => has_same_files(one, other),
+        (one, other) => one.is_none() && other.is_none(),
+    };
+    has_same_second
+        && one.files().count() == other.files().count()
         && one.files().zip(other.files()).all(|((_, files), (_, others))| {
             // The changes replace each empty file that the two do not share.
             let is_empty_file = |op: &StoreOp| matches!(op, StoreOp::Replace { bytes, .. } if bytes.is_empty());

@@ -7,16 +7,17 @@ use std::collections::BTreeMap;
 
 use shore_base::{Collect, Duration, Instant, NodeId, WallTime};
 use shore_broker::NodeConfig;
-use shore_ledger::{Ledger, WithLedger};
+use shore_ledger::WithLedger;
 use shore_log::memory::MemoryStore;
 use shore_sim::saved::SavedApplications;
 use shore_sim::snapshot::NodeState;
 use shore_sim::{
-    Action, ActionError, ActorEvent, Disk, DiskFault, DiskModel, Event, EventKind, LinkAction, LinkEnd, NodeAction,
-    StartError, World, WorldOutput, ZoneAction, configure_node,
+    Action, ActionError, ActorEvent, ClusterAction, Disk, DiskFault, DiskModel, Event, EventKind, LinkAction, LinkEnd,
+    NodeAction, Side, StartError, World, WorldOutput, ZoneAction, configure_node,
 };
 
 use crate::faults::fault_actions;
+use crate::recording::allow_second_cluster;
 use crate::timeline::{Position, Watcher};
 
 /// What the page chooses in a reload.
@@ -38,6 +39,8 @@ pub struct Kept {
     /// The result of [`actions`], one on each line.
     pub actions: String,
     pub applications: SavedApplications,
+    /// The same for a second cluster.
+    pub second: Option<Box<Self>>,
 }
 
 /// What a reload could not restore.
@@ -48,55 +51,97 @@ pub struct Problems {
     pub crashes: Vec<String>,
 }
 
+/// A cluster that is restarting, and what is left to do for it.
+struct Restart {
+    actions: Vec<Action>,
+    /// The brokers that have started without links to the others.
+    cut_off: Vec<NodeId>,
+    crashes: Vec<String>,
+}
+
 impl Reload {
-    /// Starts the world that continues at `position`. Without the `ledger` of the old world, its counts begin again.
+    /// Starts the world that continues at `position`. Without the `old` world, the counts of the ledger begin again.
     /// Fails if a node cannot start.
     pub fn start(
         &self,
         kept: &Kept,
         position: Position,
-        ledger: Option<&Ledger>,
+        old: Option<&World>,
         watcher: &mut impl Watcher,
     ) -> Result<(World, Problems), StartError> {
         let mut world = World::new(self.seed);
         world.begin_at(position.at, position.steps);
-        match ledger {
+        world.set_wall(self.wall);
+        allow_second_cluster(&mut world, Some(self.disk_capacity));
+        let mut first = self.restart(&mut world, self.nodes.clone(), kept, old)?;
+        let is_addition = |action: &mut Action| matches!(action, Action::Cluster(ClusterAction::Add { .. }));
+        let addition = first.actions.extract_if(.., is_addition).next();
+        let mut restarts = vec![first];
+        if let (Some(Action::Cluster(ClusterAction::Add { name, first, brokers })), Some(kept)) =
+            (addition, &kept.second)
+        {
+            let (mut second, nodes) = world.new_second_world(&name, brokers);
+            restarts.push(self.restart(&mut second, nodes, kept, old.and_then(World::second))?);
+            world.join([first, name], second);
+        }
+        watcher.restart(&world, old.is_some());
+        let problems = resume(&mut world, restarts, watcher)?;
+        Ok((world, problems))
+    }
+
+    /// Starts the nodes of one cluster on their old disks, and finishes the pending work of its applications.
+    fn restart(
+        &self,
+        world: &mut World,
+        nodes: Vec<NodeConfig>,
+        kept: &Kept,
+        old: Option<&World>,
+    ) -> Result<Restart, StartError> {
+        match old.and_then(|old| old.ledger()) {
             Some(ledger) => world.continue_ledger(ledger),
             None => world.keep_ledger(),
         }
-        world.set_wall(self.wall);
         // Another release may have stored actions that this one lacks.
         let actions: Vec<Action> = kept.actions.lines().filter_map(|line| line.parse().ok()).collect();
         let fault = self.is_full.then_some(DiskFault::Full);
         let model = DiskModel { capacity: Some(self.disk_capacity), fault, ..DiskModel::default() };
-        for mut config in self.nodes.iter().cloned() {
+        for mut config in nodes {
             configure_node(&mut config, &actions);
             set_rack(&mut config, &actions);
             let files = kept.disks.get(&config.node_id).cloned().unwrap_or_default();
             world.boot(config, Disk::Files(model.clone(), files));
         }
         world.load_applications(kept.applications.through_files());
-        let problems = resume(&mut world, actions, watcher, ledger.is_some())?;
-        Ok((world, problems))
+        let cut_off = start_absent_brokers_last(world, &absent_brokers(world, &actions))?;
+        world.start(&[], |_, _| {})?;
+        wait_for_coordinators(world);
+        if let Some(old) = old {
+            world.continue_failover(old);
+        }
+        if actions.iter().any(is_restored_fault) {
+            wait_for_full_isrs(world, &cut_off);
+        }
+        Ok(Restart { actions, cut_off, crashes: finish_pending_work(world) })
     }
 }
 
 impl Kept {
     /// What a reload at this point in time would find.
     pub fn of(world: &World) -> Self {
-        Self::with_applications(world, world.save_applications_with_pending_work())
+        Self::with_applications(world, World::save_applications_with_pending_work)
     }
 
     /// Like [`Self::of`], but faster, because it leaves out the pending work of the applications.
     pub fn without_pending_work(world: &World) -> Self {
-        Self::with_applications(world, world.save_applications())
+        Self::with_applications(world, World::save_applications)
     }
 
-    fn with_applications(world: &World, applications: SavedApplications) -> Self {
+    fn with_applications(world: &World, save: fn(&World) -> SavedApplications) -> Self {
         Self {
             disks: world.files().map(|(node, files)| (node, files.clone())).collect_map(),
             actions: actions(world).iter().map(|action| format!("{action}\n")).collect(),
-            applications,
+            applications: save(world),
+            second: world.second().map(|second| Box::new(Self::with_applications(second, save))),
         }
     }
 }
@@ -129,45 +174,43 @@ pub fn actions(world: &World) -> Vec<Action> {
     let may_be_full_store = world.snapshot().nodes.iter().all(|node| node.disk_fault.is_some());
     let mut faults = fault_actions(world);
     faults.retain(|action| !(may_be_full_store && matches!(action, Action::Node(_, NodeAction::FillDisk))));
-    [Vec::from_iter(world.node_config_action()), world.broker_config_actions(), faults].concat()
+    [Vec::from_iter(world.node_config_action()), world.broker_config_actions(), world.second_cluster_actions(), faults]
+        .concat()
 }
 
-/// Starts a world whose nodes have just booted on their old disks, applies [`actions`], and starts the applications that
-/// the world has loaded. Fails if a node cannot start.
-fn resume(
-    world: &mut World,
-    actions: Vec<Action>,
-    watcher: &mut impl Watcher,
-    continues_ledger: bool,
-) -> Result<Problems, StartError> {
-    let cut_off = start_absent_brokers_last(world, &absent_brokers(world, &actions))?;
-    world.start(&[], |_, _| {})?;
-    wait_for_coordinators(world);
-    if actions.iter().any(is_restored_fault) {
-        wait_for_full_isrs(world, &cut_off);
+/// Applies the [`actions`] of each cluster, and starts the applications that it has loaded.
+fn resume(world: &mut World, restarts: Vec<Restart>, watcher: &mut impl Watcher) -> Result<Problems, StartError> {
+    for (side, restart) in Side::BOTH.into_iter().zip(&restarts) {
+        stop_killed_brokers(world, side, &restart.actions, watcher);
     }
-    let mut crashes = finish_pending_work(world);
-    watcher.restart(world, continues_ledger);
-    stop_killed_brokers(world, &actions, watcher);
-    for (from, to) in links_to_other_brokers(world, &cut_off) {
-        world.act(Action::Link(LinkAction::Heal { from, to }))?;
+    for (side, restart) in Side::BOTH.into_iter().zip(&restarts) {
+        for (from, to) in links_to_other_brokers(world.side(side), &restart.cut_off) {
+            world.with_side(side, |world| world.act(Action::Link(LinkAction::Heal { from, to })))?;
+        }
     }
     // Discard the events: the user has not healed these links, so the Events tab must not list the healing.
     world.events();
-    let mut errors = Vec::new();
+    let mut problems = Problems { errors: Vec::new(), crashes: Vec::new() };
+    for (side, Restart { actions, crashes, .. }) in Side::BOTH.into_iter().zip(restarts) {
+        problems.crashes.extend(crashes);
+        world.with_side(side, |world| restore(world, actions, &mut problems));
+    }
+    Ok(problems)
+}
+
+fn restore(world: &mut World, actions: Vec<Action>, problems: &mut Problems) {
     for action in actions {
         let is_done = matches!(action, Action::Node(node, NodeAction::Kill) if world.node(node).is_none());
         if !is_done {
-            errors.extend(world.act(action).err());
+            problems.errors.extend(world.act(action).err());
         }
     }
     world.start_loaded_applications();
-    crashes.extend(world.streams_instances().filter_map(|instance| {
+    problems.crashes.extend(world.streams_instances().filter_map(|instance| {
         let store = instance.topology.stores.iter().find(|store| store.changelog.is_none())?;
         let name = &instance.settings.name;
         Some(format!("For {name}, the reload was a crash: its store {} has no changelog, and is empty.", store.name))
     }));
-    Ok(Problems { errors, crashes })
 }
 
 /// Returns a message for each application whose work cannot be finished.
@@ -328,15 +371,16 @@ fn wait_for_coordinators(world: &mut World) {
 
 /// The page can show the logs of a broker only if it has started once. A clean stop then hands over its partitions, so
 /// that the reload does not cause a second outage.
-fn stop_killed_brokers(world: &mut World, actions: &[Action], watcher: &mut impl Watcher) {
-    for node in world.snapshot().nodes {
+fn stop_killed_brokers(world: &mut World, side: Side, actions: &[Action], watcher: &mut impl Watcher) {
+    for node in world.side(side).node_snapshots() {
         if node.is_broker && actions.contains(&Action::Node(node.id, NodeAction::Kill)) {
             // A broker that could not start is down already.
-            let _ = world.act(Action::Node(node.id, NodeAction::Stop));
+            let _ = world.with_side(side, |world| world.act(Action::Node(node.id, NodeAction::Stop)));
         }
     }
     let deadline = world.now() + TIMEOUT;
-    while world.now() < deadline && world.snapshot().nodes.iter().any(|node| node.state == NodeState::Stopping) {
+    let is_stopping = |world: &World| world.node_snapshots().iter().any(|node| node.state == NodeState::Stopping);
+    while world.now() < deadline && is_stopping(world.side(side)) {
         let events = step(world);
         watcher.observe(world, &events);
     }

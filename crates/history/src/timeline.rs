@@ -8,7 +8,6 @@ use std::rc::Rc;
 
 use shore_base::{Duration, Instant, WallTime};
 use shore_broker::NodeConfig;
-use shore_ledger::WithLedger;
 use shore_sim::remote::{ProgramId, Reports};
 use shore_sim::{Action, ActionError, ActionId, Disk, Event, Ticket, World};
 
@@ -351,7 +350,7 @@ impl<W: Watcher> Timeline<W> {
             while let Some(events) = self.step()
                 && self.state.position() < current_position
             {
-                if !events.is_empty() {
+                if !events.is_empty() || !self.state.world.second_events().is_empty() {
                     last = Some(self.state.position());
                 }
             }
@@ -477,7 +476,7 @@ impl<W: Watcher> State<W> {
             Input::EndProgram(program) => self.world.end_program(program),
             Input::Reload(reload) => {
                 let kept = Kept::of(&self.world);
-                let started = reload.start(&kept, self.position(), self.world.ledger(), &mut self.watcher);
+                let started = reload.start(&kept, self.position(), Some(&self.world), &mut self.watcher);
                 (self.world, _) = started.map_err(String::from)?;
                 self.next_check = self.world.now() + CHECK_INTERVAL;
             }

@@ -136,6 +136,7 @@ impl ToolProcess {
             wall: WallTime::from_millis(js_sys::Date::now() as i64),
             client,
             controllers: Vec::new(),
+            other_cluster: None,
             is_interactive,
         };
         let process = Process::start(find_tool(name)?, &words, environment, &JsFiles(read_file));

@@ -96,6 +96,11 @@ impl Ledger {
         Some(&self.groups.get(group)?.partitions.get(&(topic.into(), partition))?.interrupted)
     }
 
+    /// The offsets that a group has handled.
+    pub fn handled(&self, group: &str, topic: &str, partition: i32) -> Option<&OffsetSet> {
+        Some(&self.groups.get(group)?.partitions.get(&(topic.into(), partition))?.handled)
+    }
+
     /// The records that a consumer has received last, oldest first.
     pub fn last_handled(&self, consumer: &str) -> impl Iterator<Item = &HandledRecord> {
         let client = self.clients.values().find(|client| *client.name == *consumer);

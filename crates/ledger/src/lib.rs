@@ -10,6 +10,7 @@
 //! - `groups`: what consumers have handled, and their lag
 //! - `order`: which records a group has handled out of order
 //! - `lineage`: which records were computed from which
+//! - `copies`: which records MirrorMaker has copied from which of the other cluster
 //! - `shares`: the deliveries in share groups
 //! - `write_pauses`: how long a partition has accepted no records
 //! - `metrics`: throughput, latency and lag over time
@@ -20,6 +21,7 @@
 //! correlation id connects the two. After each election, the ledger compares its entries with the new leader's log, by
 //! offset and leader epoch.
 
+mod copies;
 mod groups;
 mod keys;
 mod lineage;
@@ -50,6 +52,7 @@ use self::live::LiveLedger;
 use self::producing::{Connection, Sends};
 use self::write_pauses::WritePauses;
 
+pub use self::copies::Copies;
 pub use self::groups::{GroupCounts, HandledRecord, Lag};
 pub use self::keys::{HUES, KeyHue};
 pub use self::metrics::{Histogram, Metrics, Traffic};
@@ -70,6 +73,8 @@ pub struct Ledger {
     deleted_topics: VecDeque<Uuid>,
     keys: Rc<Keys>,
     groups: BTreeMap<Rc<str>, GroupLedger>,
+    /// By the topic and the partition of the originals, in the other cluster.
+    copies: BTreeMap<(Rc<str>, i32), Copies>,
     clients: SmallMap<ActorId, Client>,
     /// The connections on which producers have sent records.
     connections: BTreeMap<ConnId, Connection>,
@@ -183,7 +188,7 @@ impl Observer for Ledger {
         if self.live.is_some() {
             return self.sample_live(engine);
         }
-        let lags = self.lags(engine);
+        let lags = self.lags_of_readers(engine);
         let under_replicated = self.under_replicated(engine);
         self.metrics.add_sample(now, &lags, &under_replicated);
         self.forget_closed_connections(now);
@@ -210,6 +215,11 @@ impl Ledger {
     /// `None` until the partition has had a leader.
     pub fn partition(&self, topic: &str, partition: i32) -> Option<&PartitionLedger> {
         self.topics.get(topic)?.partitions.get(&partition)
+    }
+
+    /// The topics that have had a leader, without Kafka's internal ones.
+    pub fn topics(&self) -> impl Iterator<Item = &Rc<str>> {
+        self.topics.keys()
     }
 
     /// The partitions of a topic that have had a leader.
@@ -317,6 +327,7 @@ impl Ledger {
     fn record_client_event(&mut self, engine: &Engine, now: Instant, actor: ActorId, event: &ActorEvent) {
         match event {
             ActorEvent::Sending(progress) => self.record_progress(now, actor, progress),
+            ActorEvent::Copied(ranges) => self.record_copies(ranges),
             ActorEvent::Derived(links) => self.record_lineage(actor, links),
             ActorEvent::Acknowledged { topic, numbers, .. } => self.record_delivery(now, actor, topic, numbers),
             ActorEvent::Failed { error, numbers, .. } => self.record_failure(now, actor, numbers, error),

@@ -36,6 +36,24 @@ impl OffsetSet {
         self.within(offsets).map(|range| range.end - range.start).sum()
     }
 
+    /// All offsets, in order.
+    pub fn ranges(&self) -> impl DoubleEndedIterator<Item = Range<i64>> {
+        self.ranges.iter().map(|(start, end)| *start..*end)
+    }
+
+    /// The offsets that are in both sets.
+    pub fn intersection(&self, other: &Self) -> Self {
+        self.ranges().flat_map(|range| other.within(range)).collect()
+    }
+
+    /// The offsets that are not in the other set.
+    pub fn without(mut self, other: &Self) -> Self {
+        for range in other.ranges() {
+            self.remove(range);
+        }
+        self
+    }
+
     pub(crate) fn insert(&mut self, offsets: Range<i64>) {
         if offsets.is_empty() {
             return;
@@ -64,6 +82,16 @@ impl OffsetSet {
             ranges.remove(&start);
             ranges.extend([(start, removed.start), (removed.end, end)].into_iter().filter(|(start, end)| start < end));
         }
+    }
+}
+
+impl FromIterator<Range<i64>> for OffsetSet {
+    fn from_iter<I: IntoIterator<Item = Range<i64>>>(ranges: I) -> Self {
+        let mut set = Self::default();
+        for range in ranges {
+            set.insert(range);
+        }
+        set
     }
 }
 

@@ -4,6 +4,8 @@ use serde::{Deserialize, Serialize};
 use shore_app::external::{HOME, SharedFiles};
 use shore_connect::System;
 
+use shore_view::capture::ledger;
+
 use crate::goal::ClusterState;
 
 /// A part of the stage that a lesson shows only if it asks for it.
@@ -38,10 +40,13 @@ pub enum Control {
     Address,
     /// The records that were handled twice or out of order, on the cards of groups.
     Handling,
+    /// The dialog that starts MirrorMaker.
+    Mirroring,
+    Failover,
 }
 
 impl Control {
-    const ALL: [(&str, Self); 20] = [
+    const ALL: [(&str, Self); 22] = [
         ("add-producer", Self::AddProducer),
         ("add-consumer", Self::AddConsumer),
         ("add-processor", Self::AddProcessor),
@@ -62,6 +67,8 @@ impl Control {
         ("lookup", Self::Lookup),
         ("address", Self::Address),
         ("handling", Self::Handling),
+        ("mirroring", Self::Mirroring),
+        ("failover", Self::Failover),
     ];
 
     pub(crate) fn parse(name: &str) -> Result<Self, String> {
@@ -114,7 +121,7 @@ impl Drawer {
 }
 
 /// Buttons and fields that a task can highlight, as `control:NAME`.
-const BUTTONS: [&str; 29] = [
+const BUTTONS: [&str; 32] = [
     "add-acl",
     "add-user",
     "add-quota",
@@ -144,12 +151,23 @@ const BUTTONS: [&str; 29] = [
     "kill-rack",
     "seek",
     "receipt",
+    "mirroring",
+    "failover",
+    "cluster-link",
 ];
 
 type Exists = fn(&ClusterState, &str) -> bool;
 
 /// The kinds of targets. The page marks each element with `data-anchor="KIND:NAME"`.
-const KINDS: [(&str, Exists); 27] = [
+const KINDS: [(&str, Exists); 29] = [
+    ("site", |cluster, name| {
+        let (site, topic) = name.split_once('/').unwrap_or_default();
+        let world = cluster.world.find_cluster(site).map(|side| cluster.world.side(side));
+        world.is_ok_and(|world| ledger(world).partitions_of(topic).count() > 0)
+    }),
+    ("mirror", |cluster, name| {
+        cluster.world.second().is_some() && ["connectors", "offsets", "failover"].contains(&name)
+    }),
     ("connector", |cluster, name| cluster.world.workers().any(|worker| worker.has_connector(name))),
     ("table", |cluster, name| cluster.world.external().stores.database.table(name).is_ok()),
     ("file", |cluster, name| has_system(cluster, &System::File(SharedFiles::resolve(HOME, name)))),

@@ -172,7 +172,14 @@ impl Pages {
     fn query(&self, world: &World, id: u32, query: &Query) -> FromCluster {
         // Only the logs on modelled disks are recovered, so there is nothing to cache.
         let recovered = &mut RecoveredLogs::default();
-        let sources = Sources { world, last_world: world, observer: &self.observer, recovered, record: &|| None };
+        let sources = Sources {
+            world,
+            last_world: world,
+            observer: &self.observer,
+            side: shore_sim::Side::First,
+            recovered,
+            record: &|| None,
+        };
         queries::respond(id, query, sources)
     }
 

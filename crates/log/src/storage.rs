@@ -124,6 +124,20 @@ impl StoreOp {
         }
     }
 
+    /// The same op on the files below a directory.
+    pub fn within(mut self, parent: &FileName) -> Self {
+        let names = match &mut self {
+            Self::Append { file, .. } | Self::Truncate { file, .. } | Self::Replace { file, .. } => vec![file],
+            Self::Delete { file } => vec![file],
+            Self::Rename { from, to } => vec![from, to],
+            Self::DeleteDirectory { directory } | Self::Sync { directory } => vec![directory],
+        };
+        for name in names {
+            *name = parent.join(name.as_str());
+        }
+        self
+    }
+
     /// The number of bytes that the op writes to a file.
     pub fn written_bytes(&self) -> u64 {
         match self {

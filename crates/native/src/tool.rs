@@ -44,6 +44,7 @@ pub fn run(tool: &'static Tool, arguments: &[String]) -> io::Result<u8> {
             ..ClientConfig::default()
         },
         controllers: Vec::new(),
+        other_cluster: None,
         is_interactive: io::stdin().is_terminal() && io::stdout().is_terminal(),
     };
     let process = Process::start(tool, arguments, environment, &RealFiles);

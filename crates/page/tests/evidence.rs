@@ -156,7 +156,8 @@ fn each_example_fills_its_topics_and_can_be_shared() {
             let works = match &node.content {
                 NodeContent::Topic(topic) => topic.lanes.iter().any(|lane| !lane.is_empty()),
                 NodeContent::Connector(connector, system) => {
-                    connector.problem.is_none() && connector.warning.is_none() && system.is_some()
+                    let has_source = system.is_some() || connector.summary.starts_with("on mirror-maker-");
+                    connector.problem.is_none() && connector.warning.is_none() && has_source
                 }
                 _ => true,
             };
@@ -689,6 +690,10 @@ fn node_configs(brokers: i32) -> Vec<NodeConfig> {
 fn boot_nodes(brokers: i32, actions: &[Action], disk: impl Fn(NodeId) -> Disk) -> World {
     let mut world = World::new(1);
     world.keep_ledger();
+    world.allow_second_cluster(shore_sim::SecondClusterOptions {
+        disk_capacity: None,
+        prepare: |world| world.keep_ledger(),
+    });
     for mut config in node_configs(brokers) {
         shore_sim::configure_node(&mut config, actions);
         reload::set_rack(&mut config, actions);
@@ -741,7 +746,14 @@ impl Cluster {
     fn query(&self, query: &Query) -> Details {
         let world = self.0.world();
         let recovered = &mut RecoveredLogs::default();
-        let sources = Sources { world, last_world: world, observer: self.0.watcher(), recovered, record: &|| None };
+        let sources = Sources {
+            world,
+            last_world: world,
+            observer: self.0.watcher(),
+            side: Default::default(),
+            recovered,
+            record: &|| None,
+        };
         let response = respond(0, query, sources);
         let FromCluster::Details { details, .. } = response else { panic!() };
         *details

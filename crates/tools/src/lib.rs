@@ -22,6 +22,7 @@ mod table;
 
 pub use options::Tool;
 pub use process::{FileError, Files, Process, ProcessOutput};
+pub use properties::parse_properties;
 pub use shore_app::{ClientId, ClientOutput, Environment};
 
 /// The version of Apache Kafka whose tools these are modelled on.

@@ -19,6 +19,11 @@ use crate::process::Io;
 /// not connect a producer or a consumer to the controllers.
 const CONTROLLERS: &str = "--bootstrap-controller";
 
+/// The keys and values of a Java properties file.
+pub fn parse_properties(text: &str) -> BTreeMap<String, String> {
+    Properties::parse(text).0
+}
+
 /// Java properties. Reading a property removes it, so that the tool can warn about the unused properties.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Properties(pub BTreeMap<String, String>);
@@ -296,9 +301,14 @@ fn resolve(address: &str, io: &mut Io) -> Result<(String, u16), Stop> {
     let Some((first_host, first_port)) = io.environment.client.bootstrap.first().cloned() else {
         return Ok((if host.is_empty() { "localhost" } else { host }.to_owned(), port));
     };
+    let other = io.environment.other_cluster.as_ref().filter(|other| other.name == host);
+    if let Some(brokers) = other.map(|other| &other.client.bootstrap) {
+        return Ok(brokers.iter().find(|(_, known)| *known == port).unwrap_or(&brokers[0]).clone());
+    }
     // A tutorial that connects to ZooKeeper must fail as it does with Apache Kafka.
     let is_known_port = port == 2181 || io.environment.client.bootstrap.iter().any(|(_, known)| *known == port);
-    if is_known_port && ["", "localhost", "127.0.0.1", "0.0.0.0", "::1"].contains(&host) {
+    let own_name = io.environment.other_cluster.as_ref().map_or("", |other| &other.own_name);
+    if is_known_port && ["", "localhost", "127.0.0.1", "0.0.0.0", "::1", own_name].contains(&host) {
         return Ok((first_host, port));
     }
     io.print_hint(&format!(

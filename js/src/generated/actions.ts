@@ -98,6 +98,22 @@ export interface Actions {
   isolateZone(fields: { zone: string }): Promise<void>;
   /** Heals all links between a zone and the other zones. */
   reconnectZone(fields: { zone: string }): Promise<void>;
+  /** Adds a second cluster, whose brokers are at `NAME:9092`, `NAME:9093` and so on. `first` becomes the name of the existing one. Other actions then take `cluster=NAME`, and without it apply to the first cluster. */
+  addCluster(fields?: { name?: string; first?: string; brokers?: number }): Promise<void>;
+  /** Sets the one-way latency between the clusters, and the bytes per second in each direction. Without `bandwidth`, they have no limit. */
+  setClusterLink(fields: { latency: number; bandwidth?: number }): Promise<void>;
+  /** Holds back all messages between the clusters. */
+  cutClusterLink(): Promise<void>;
+  /** Lets the clusters reach each other again. */
+  healClusterLink(): Promise<void>;
+  /** Starts MirrorMaker 2 with the keys of an `mm2.properties`, or restarts it with them. */
+  startMirrorMaker(fields?: { config?: Readonly<Record<string, string | number | boolean>> }): Promise<void>;
+  /** Stops MirrorMaker 2. Its topics and offsets stay. */
+  stopMirrorMaker(): Promise<void>;
+  /** Kills the nodes and the simulated clients of a cluster. After `delay`, the clients start in the other one. */
+  failOver(fields: { from: string; delay?: number }): Promise<void>;
+  /** Starts all nodes of a cluster that are down. Its former clients stay where they are. */
+  startCluster(fields: { name: string }): Promise<void>;
   /** Responds with an error. With `applied`, the broker has executed the request nevertheless. */
   failRequest(fields: { error: ErrorName; applied?: boolean; api?: ApiName; topic?: string; partition?: number; group?: string; client?: string; node?: number; skip?: number; chance?: `${number}%`; times?: number; name?: string }): Promise<void>;
   /** Holds a request back, and with it the later requests of its connection. */
@@ -124,8 +140,8 @@ export interface Actions {
   addProcessor(fields: { group: string; from: string; to: string; name?: string; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number; pace?: number; sessionTimeout?: number; listener?: string; security?: string; user?: string; password?: string; mechanism?: string }): Promise<void>;
   /** Starts an instance of a Kafka Streams application. `source` has the Java statements that build its topology (docs/STREAMS.md). Instances with the same `application-id` share the work; its default is the name. */
   addStreamsApp(fields: { source: string; name?: string; applicationId?: string; config?: Readonly<Record<string, string | number | boolean>>; pace?: number; restorePace?: number }): Promise<void>;
-  /** Starts a distributed worker of Kafka Connect. Its REST API is at `NAME:8083`, and that of the oldest worker also at `localhost:8083`. Without configs, it gets those of the previous worker. */
-  addConnectWorker(fields?: { name?: string; config?: Readonly<Record<string, string | number | boolean>> }): Promise<void>;
+  /** Starts a distributed worker of Kafka Connect. Its REST API is at `NAME:8083`, and that of the oldest worker also at `localhost:8083`. Without configs, it gets those of the previous worker. `start-mirror-maker` adds workers with a `flow`. */
+  addConnectWorker(fields?: { name?: string; flow?: string; config?: Readonly<Record<string, string | number | boolean>> }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
   restartProducer(fields: { topic: string; name?: string; rate?: number; generator?: string; format?: string; schema?: string; keys?: number; hotKey?: string; hotShare?: `${number}%`; size?: number; burstRate?: number; burstAt?: number; burstFor?: number; limit?: number; acks?: string; idempotence?: boolean; linger?: number; batch?: number; compression?: string; requestTimeout?: number; deliveryTimeout?: number; retries?: number; inFlight?: number; buffer?: number; maxBlock?: number; transactionalId?: string; transactionRecords?: number; transactionAborts?: `${number}%`; transactionTimeout?: number; listener?: string; security?: string; user?: string; password?: string; mechanism?: string }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
@@ -135,7 +151,7 @@ export interface Actions {
   /** Stops the client with this name, and adds it again with these settings. */
   restartStreamsApp(fields: { source: string; name?: string; applicationId?: string; config?: Readonly<Record<string, string | number | boolean>>; pace?: number; restorePace?: number }): Promise<void>;
   /** Stops the client with this name, and adds it again with these settings. */
-  restartConnectWorker(fields?: { name?: string; config?: Readonly<Record<string, string | number | boolean>> }): Promise<void>;
+  restartConnectWorker(fields?: { name?: string; flow?: string; config?: Readonly<Record<string, string | number | boolean>> }): Promise<void>;
   /** Limits the versions of an API that clients of this name use, as in older clients. Applies only to clients that are added later. */
   limitVersion(fields: { api: ApiName; newest: number; actor: string }): Promise<void>;
   /** Changes the rate of a producer. */
@@ -248,6 +264,14 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   startZone: { zone: 'text' },
   isolateZone: { zone: 'text' },
   reconnectZone: { zone: 'text' },
+  addCluster: { name: 'text', first: 'text', brokers: 'number' },
+  setClusterLink: { latency: 'duration', bandwidth: 'number' },
+  cutClusterLink: {  },
+  healClusterLink: {  },
+  startMirrorMaker: { config: 'map' },
+  stopMirrorMaker: {  },
+  failOver: { from: 'text', delay: 'duration' },
+  startCluster: { name: 'text' },
   failRequest: { error: 'error', applied: 'boolean', api: 'api', topic: 'text', partition: 'number', group: 'text', client: 'text', node: 'number', skip: 'number', chance: 'percent', times: 'count', name: 'text' },
   delayRequest: { delay: 'duration', api: 'api', topic: 'text', partition: 'number', group: 'text', client: 'text', node: 'number', skip: 'number', chance: 'percent', times: 'count', name: 'text' },
   dropRequest: { api: 'api', topic: 'text', partition: 'number', group: 'text', client: 'text', node: 'number', skip: 'number', chance: 'percent', times: 'count', name: 'text' },
@@ -261,12 +285,12 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   addConsumer: { group: 'text', topics: 'text list', name: 'text', pace: 'number', protocol: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', commitEvery: 'duration', commitOnRevoke: 'boolean', fetchMinBytes: 'number', fetchMaxWait: 'duration', rackAware: 'boolean', maxPollRecords: 'number', maxPollInterval: 'duration', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', schema: 'text', onError: 'text', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
   addProcessor: { group: 'text', from: 'text', to: 'text', name: 'text', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration', pace: 'number', sessionTimeout: 'duration', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
   addStreamsApp: { source: 'text', name: 'text', applicationId: 'text', config: 'map', pace: 'number', restorePace: 'number' },
-  addConnectWorker: { name: 'text', config: 'map' },
+  addConnectWorker: { name: 'text', flow: 'text', config: 'map' },
   restartProducer: { topic: 'text', name: 'text', rate: 'number', generator: 'text', format: 'text', schema: 'text', keys: 'number', hotKey: 'text', hotShare: 'percent', size: 'number', burstRate: 'number', burstAt: 'duration', burstFor: 'duration', limit: 'number', acks: 'text', idempotence: 'boolean', linger: 'duration', batch: 'number', compression: 'text', requestTimeout: 'duration', deliveryTimeout: 'duration', retries: 'number', inFlight: 'number', buffer: 'number', maxBlock: 'duration', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
   restartConsumer: { group: 'text', topics: 'text list', name: 'text', pace: 'number', protocol: 'text', remoteAssignor: 'text', failPercent: 'number', manual: 'boolean', renew: 'boolean', assignors: 'text list', reset: 'text', isolation: 'text', autoCommit: 'interval', commit: 'text', commitEvery: 'duration', commitOnRevoke: 'boolean', fetchMinBytes: 'number', fetchMaxWait: 'duration', rackAware: 'boolean', maxPollRecords: 'number', maxPollInterval: 'duration', sessionTimeout: 'duration', instance: 'text', failsOn: 'text', schema: 'text', onError: 'text', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
   restartProcessor: { group: 'text', from: 'text', to: 'text', name: 'text', transactionalId: 'text', transactionRecords: 'number', transactionAborts: 'percent', transactionTimeout: 'duration', pace: 'number', sessionTimeout: 'duration', listener: 'text', security: 'text', user: 'text', password: 'text', mechanism: 'text' },
   restartStreamsApp: { source: 'text', name: 'text', applicationId: 'text', config: 'map', pace: 'number', restorePace: 'number' },
-  restartConnectWorker: { name: 'text', config: 'map' },
+  restartConnectWorker: { name: 'text', flow: 'text', config: 'map' },
   limitVersion: { api: 'api', newest: 'number', actor: 'text' },
   setRate: { rate: 'number', actor: 'text' },
   setPace: { pace: 'number', actor: 'text' },

@@ -2,6 +2,7 @@
 
 mod brokers;
 mod clients;
+mod clusters;
 mod configs;
 mod connect;
 mod examples;
@@ -96,10 +97,7 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
         Dialog::NewTopic => {
             html! { <NewTopic configs={app.defaults.clone()} brokers={app.screen.brokers().count()} /> }
         }
-        Dialog::AlterConfigs { topic } => {
-            let configs = app.configs.as_ref().filter(|(owner, _)| owner == topic).map(|(_, configs)| configs.clone());
-            html! { <EditConfigs topic={topic.clone()} {configs} /> }
-        }
+        Dialog::AlterConfigs { topic } => alter_configs(app, topic),
         Dialog::CreatePartitions { topic } => {
             let current = app.screen.topic(topic).map_or(0, |topic| topic.partitions.len() as i32);
             html! { <AddPartitions topic={topic.clone()} {current} /> }
@@ -156,12 +154,11 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
             Some(live) => super::live::faults::dialog(ui, &app.screen, live),
             None => Html::default(),
         },
-        Dialog::AssignRacks => html! {
-            <AssignRacks brokers={app.screen.brokers().map(|broker| broker.id).collect::<Vec<_>>()}
-                racks={app.screen.brokers().filter_map(|broker| broker.zone.clone()).collect::<Vec<_>>()}
-                has_selector={app.screen.has_replica_selector} />
-        },
+        Dialog::AssignRacks => assign_racks(app),
         Dialog::ZoneLatency => html! { <ZoneLatency zones={app.screen.zones.clone()} /> },
+        Dialog::AddCluster => clusters::add_cluster(),
+        Dialog::ClusterLink => app.screen.clusters.as_ref().map(|both| clusters::link(both.link)).unwrap_or_default(),
+        Dialog::MirrorMaker => mirror_maker(app),
         Dialog::StreamsConfigs { application } => streams::configs(application, &app.flow),
         Dialog::RollingRestart => brokers::rolling_restart(),
         Dialog::RunUntil => html! { <RunUntil choices={until::choices(&app.screen)} /> },
@@ -177,6 +174,22 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
         Dialog::Code(name) => super::code::dialog(app, name.as_deref()),
         Dialog::Help => html! { <Help /> },
     }
+}
+
+fn alter_configs(app: &App, topic: &Rc<str>) -> Html {
+    let configs = app.configs.as_ref().filter(|(owner, _)| owner == topic).map(|(_, configs)| configs.clone());
+    html! { <EditConfigs topic={topic.clone()} {configs} /> }
+}
+
+fn assign_racks(app: &App) -> Html {
+    let brokers: Vec<_> = app.screen.brokers().map(|broker| broker.id).collect();
+    let racks: Vec<_> = app.screen.brokers().filter_map(|broker| broker.zone.clone()).collect();
+    html! { <AssignRacks {brokers} {racks} has_selector={app.screen.has_replica_selector} /> }
+}
+
+fn mirror_maker(app: &App) -> Html {
+    let Some(clusters) = app.screen.clusters.clone() else { return Html::default() };
+    html! { <clusters::MirrorMaker {clusters} /> }
 }
 
 fn delete_records(app: &App, topic: &Rc<str>, partition: i32, offset: i64) -> Html {

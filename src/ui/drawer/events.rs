@@ -83,7 +83,7 @@ fn EventRow(props: &EventRowProps) -> Html {
         }
         Subject::Group(id) => Some(Selection::Group { id: id.clone() }),
         Subject::Transaction(id) => Some(Selection::Transaction { id: id.clone() }),
-        Subject::Zone(..) | Subject::Page => None,
+        Subject::Zone(..) | Subject::Cluster(_) | Subject::Page => None,
     };
     let is_loss = matches!(event.kind, EventType::RecordsLost { .. });
     let outcome = match event.kind {

@@ -107,7 +107,8 @@ pub fn use_flow_updates(ui: &Ui, app: &App, start: &Start) {
         }
     });
     let shows_code = app.is_editor_open && (flow.edited.is_some() || has_application(&app.screen));
-    let is_needed = !app.screen.nodes.is_empty() && !app.shows_overview() && (flow.is_shown || shows_code);
+    let shows_graph = flow.is_shown && !app.shows_both_clusters();
+    let is_needed = !app.screen.nodes.is_empty() && !app.shows_overview() && (shows_graph || shows_code);
     let query = is_needed.then(|| Query::Flow(flow.is_shown.then(|| flow.query.clone())));
     let is_busy = flow.graph.as_ref().is_some_and(|graph| graph.is_busy);
     let refresh = app.refresh_key(if is_busy { BUSY_REFRESH_MILLIS } else { REFRESH_MILLIS });
@@ -122,6 +123,7 @@ pub fn use_flow_updates(ui: &Ui, app: &App, start: &Start) {
 }
 
 fn has_application(screen: &Screen) -> bool {
-    let mut members = screen.groups.iter().flat_map(|group| &group.members);
+    let groups = screen.groups.iter().filter(|group| !group.id.ends_with("-mm2"));
+    let mut members = groups.flat_map(|group| &group.members);
     members.any(|member| member.is_streams || member.connect_tasks.is_some())
 }

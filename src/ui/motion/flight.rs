@@ -181,7 +181,12 @@ impl Flight {
 
     /// A square for each key with a colour. Other records are one box, which grows with their size.
     fn draw_records(&self, context: &CanvasRenderingContext2d, colors: &Colors, at: Point) {
-        let side = if self.is_replication { REPLICATED_SIDE } else { RECORD_SIDE };
+        let is_narrow = self.path.is_horizontal && (self.path.to.x - self.path.from.x).abs() < NARROW_PATH;
+        let side = match self.is_replication {
+            true => REPLICATED_SIDE,
+            false if is_narrow => RECORD_SIDE / 2.0,
+            false => RECORD_SIDE,
+        };
         let draw_box = |left: f64, width: f64| {
             context.begin_path();
             let _ = context.round_rect_with_f64(left, at.y - side / 2.0, width, side, 3.5);
@@ -204,6 +209,8 @@ impl Flight {
 /// The size of a record in flight, in pixels.
 const RECORD_SIDE: f64 = 18.0;
 const REPLICATED_SIDE: f64 = 13.0;
+/// On a shorter path, as in the band of a zone, records of the usual size would cover the texts at both ends.
+const NARROW_PATH: f64 = 30.0;
 
 fn bezier([a, b, c, d]: [Point; 4], t: f64) -> Point {
     let s = 1.0 - t;

@@ -13,7 +13,6 @@ use shore_view::message::{NodeState, Screen};
 use yew::prelude::*;
 
 pub use self::menu::{Menu, MenuItem};
-use super::browser;
 use super::context::{Ui, use_ui};
 use super::elements::view_button;
 use super::icons::{self, icon};
@@ -21,6 +20,7 @@ use super::live;
 use super::projects::menu::ProjectMenu;
 use super::router::{HistoryEntry, navigate};
 use super::site::Route;
+use super::{browser, clusters};
 
 pub fn toolbar(ui: &Ui, app: &App) -> Html {
     let screen = &app.screen;
@@ -29,8 +29,15 @@ pub fn toolbar(ui: &Ui, app: &App) -> Html {
             if app.is_stored() || (app.flow.is_stored && app.is_replay()) {
                 <ProjectMenu />
             }
+            { screen.clusters.as_ref().map(|both| clusters::switch(ui, app, both)) }
             { view_switch(ui, app) }
-            if !app.shows_comparison() {
+            if let Some(both) = screen.clusters.as_ref().filter(|_| app.shows_both_clusters()) {
+                if !ui.guide.is_limited {
+                    <p class="cluster-health small muted">
+                        { format!("Add and the drawer are for {}", both.site(both.shown).name) }
+                    </p>
+                }
+            } else if !app.shows_comparison() {
                 { status(ui, screen) }
             }
             if let Some(live) = &screen.live {
@@ -41,7 +48,7 @@ pub fn toolbar(ui: &Ui, app: &App) -> Html {
                 <Actions has_tasks={app.lesson.is_some()} is_editor_open={app.is_editor_open}
                     has_code={app.has_code() || app.runs_client_program()}
                     is_sandbox={app.flow.is_stored} has_several_brokers={screen.brokers().count() > 1}
-                    has_zones={screen.zones.len() > 1}
+                    has_zones={screen.zones.len() > 1} has_second_cluster={screen.clusters.is_some()}
                     new_application={app.flow.unused_application_id()} />
             }
         </section>
@@ -57,15 +64,20 @@ fn view_switch(ui: &Ui, app: &App) -> Html {
     let choice = |label, is_flow: bool| {
         view_button(ui, label, shows_stage && app.flow.is_shown == is_flow, Msg::Flow(FlowMsg::Show(is_flow)))
     };
+    let is_for_both = app.screen.clusters.is_some() && (app.shows_both_clusters() || app.shows_comparison());
     html! {
-        if has_figure || has_flow {
+        if (has_figure || has_flow) && (!is_for_both || has_comparison) {
             <div class="tabs view-switch" role="group" aria-label="View" title="Switch with V">
                 { has_figure.then(|| view_button(ui, "Figure", shows_figure, Msg::ShowFigure)) }
                 if app.screen.live.is_some() {
                     { view_button(ui, "Overview", app.shows_overview(), Msg::ShowOverview) }
                 }
-                { choice("Brokers", false) }
-                { has_flow.then(|| choice("Flow", true)) }
+                if is_for_both {
+                    { view_button(ui, "Overview", app.shows_both_clusters(), Msg::ShowBothClusters(true)) }
+                } else {
+                    { choice("Brokers", false) }
+                    { has_flow.then(|| choice("Flow", true)) }
+                }
                 if has_comparison {
                     <button class="button slim to-comparison" aria-pressed={app.shows_comparison().to_string()}
                         onclick={ui.on_send(Msg::Compare(CompareMsg::Show(true)))}>{ "Compare" }</button>
@@ -106,6 +118,7 @@ struct ActionsProps {
     is_sandbox: bool,
     has_several_brokers: bool,
     has_zones: bool,
+    has_second_cluster: bool,
     new_application: Rc<str>,
 }
 
@@ -165,6 +178,7 @@ fn add_menu(ui: &Ui, props: &ActionsProps) -> Vec<Vec<MenuItem>> {
     let sandbox_item = |label, icon, onclick| (!ui.guide.is_lesson).then(|| MenuItem::new(label, icon, onclick));
     let add_share_group = ui.on_open(Dialog::NewConsumer(Some(GroupProtocol::Share)));
     let add_application = ui.on_send(Msg::Flow(FlowMsg::ShowCode(props.new_application.clone(), None)));
+    let add_cluster = sandbox_item("Second cluster", icons::COPY, ui.on_open(Dialog::AddCluster));
     let groups = [
         vec![
             dialog_item(Control::NewTopic, "Topic", icons::TOPIC, Dialog::NewTopic),
@@ -180,7 +194,10 @@ fn add_menu(ui: &Ui, props: &ActionsProps) -> Vec<Vec<MenuItem>> {
             sandbox_item("Streams application", icons::CODE, add_application),
             dialog_item(Control::AddConnector, "Connector", icons::LINKS, Dialog::Connector(None)),
         ],
-        vec![sandbox_item("Broker", icons::BROKER, ui.on_command(Command::AddBroker))],
+        vec![
+            sandbox_item("Broker", icons::BROKER, ui.on_command(Command::AddBroker)),
+            add_cluster.filter(|_| !props.has_second_cluster),
+        ],
     ];
     groups.into_iter().map(|items| items.into_iter().flatten().collect()).collect()
 }
@@ -206,6 +223,12 @@ fn cluster_menu(ui: &Ui, props: &ActionsProps) -> Vec<Vec<MenuItem>> {
         ];
         items.extend(props.has_zones.then_some(latency));
         groups.push(items);
+    }
+    if props.has_second_cluster {
+        groups.push(vec![
+            MenuItem::new("MirrorMaker 2", icons::COPY, ui.on_open(Dialog::MirrorMaker)),
+            MenuItem::new("Link between the clusters", icons::LINKS, ui.on_open(Dialog::ClusterLink)),
+        ]);
     }
     if !browser::is_embedded() {
         groups.push(vec![MenuItem::new("Export for shore serve", icons::STORAGE, ui.on_command(Command::Export))]);

@@ -118,6 +118,7 @@ impl RecordChecker {
             ActorEvent::Committed { .. }
             | ActorEvent::Sending(_)
             | ActorEvent::Derived(_)
+            | ActorEvent::Copied(_)
             | ActorEvent::CommitFailed { .. }
             | ActorEvent::Transaction(_)
             | ActorEvent::Done { .. }

@@ -706,6 +706,18 @@ mod tests {
             "transcripts test the requests and the files behind them",
         ),
         (&["kill-zone", "start-zone"], "they consist of kill-node and start-node, and end and add clients"),
+        (
+            &[
+                "add-cluster",
+                "set-cluster-link",
+                "cut-cluster-link",
+                "heal-cluster-link",
+                "start-mirror-maker",
+                "fail-over",
+            ],
+            "`failover` plans them",
+        ),
+        (&["stop-mirror-maker", "start-cluster"], "they consist of stop and start-node"),
         (&["configure-nodes"], "`setup` gives the nodes their configs"),
         (&["advertise"], "it consists of a restart and of links that are cut for clients"),
         (&["send"], "it is a Produce request like those of the simulated producers"),

@@ -38,7 +38,7 @@ pub(super) fn read_sink(config: &mut Reader) -> Box<dyn Sink> {
 }
 
 impl Source for FileSource {
-    fn poll(&mut self, context: &mut SourceContext<'_>) -> Result<(Vec<SourceRecord>, Duration)> {
+    fn poll(&mut self, context: &mut SourceContext<'_>) -> Result<(Vec<SourceRecord>, Option<Duration>)> {
         let partition = object! { "filename": self.file.as_ref() };
         let position =
             self.position.get_or_insert_with(|| (context.offset_of)(&partition).get("position").as_int().unwrap_or(0));
@@ -60,7 +60,7 @@ impl Source for FileSource {
             });
         }
         let delay = if records.is_empty() { POLL_INTERVAL } else { Duration::ZERO };
-        Ok((records, delay))
+        Ok((records, Some(delay)))
     }
 
     fn check_offset(&self, offset: &Value) -> Result<(), String> {

@@ -4,22 +4,25 @@ mod bucket_sink;
 mod cdc_source;
 mod columns;
 mod file;
+pub mod mirror;
 mod polling_source;
 mod table_sink;
 
+use std::rc::Rc;
+
 use dyn_clone::DynClone;
-use shore_app::Clock;
 use shore_app::external::External;
+use shore_app::{ClientId, Clients, Clock};
 use shore_base::{Duration, Instant};
-use shore_client::TopicPartition;
+use shore_client::{AnyEvent, TopicPartition};
 
 use crate::config::{ConfigError, MAX_INT, Reader, simple_name};
 use crate::data::{Record, Value};
 use crate::error::Result;
-use crate::task::{Pipeline, SinkConfig, SourceConfig};
+use crate::task::{Pipeline, SinkConfig, SourceConfig, TaskContext};
 use crate::{Config, VERSION};
 
-pub(crate) const PLUGINS: [Plugin; 6] = [
+pub(crate) const PLUGINS: [Plugin; 9] = [
     Plugin::new("io.confluent.connect.jdbc.JdbcSinkConnector", "sink.JdbcSinkTask", Read::Sink(table_sink::read)),
     Plugin::new("io.confluent.connect.s3.S3SinkConnector", "S3SinkTask", Read::Sink(bucket_sink::read)),
     Plugin::new(
@@ -44,6 +47,21 @@ pub(crate) const PLUGINS: [Plugin; 6] = [
         "org.apache.kafka.connect.file.FileStreamSourceConnector",
         "FileStreamSourceTask",
         Read::Source(file::read_source),
+    ),
+    Plugin::new(
+        "org.apache.kafka.connect.mirror.MirrorCheckpointConnector",
+        "MirrorCheckpointTask",
+        Read::Source(mirror::checkpoint::read),
+    ),
+    Plugin::new(
+        "org.apache.kafka.connect.mirror.MirrorHeartbeatConnector",
+        "MirrorHeartbeatTask",
+        Read::Source(mirror::heartbeat::read),
+    ),
+    Plugin::new(
+        "org.apache.kafka.connect.mirror.MirrorSourceConnector",
+        "MirrorSourceTask",
+        Read::Source(mirror::source::read),
     ),
 ];
 
@@ -84,20 +102,68 @@ enum Read {
     Sink(fn(&mut Reader) -> Box<dyn Sink>),
 }
 
-/// Reads from an external system.
+/// Reads from an external system. The methods with defaults are for a source that has Kafka clients of its own.
 pub(crate) trait Source: DynClone {
-    /// Returns the next records, and the time until the next call.
-    fn poll(&mut self, context: &mut SourceContext<'_>) -> Result<(Vec<SourceRecord>, Duration)>;
+    /// Returns the next records, and the time until the next call. Without a time, only [`Self::run`] causes one.
+    fn poll(&mut self, context: &mut SourceContext<'_>) -> Result<(Vec<SourceRecord>, Option<Duration>)>;
 
     /// Checks an offset that a user wants to set.
     fn check_offset(&self, offset: &Value) -> Result<(), String>;
 
     fn systems(&self, external: &External) -> Vec<System>;
+
+    /// Does the work that is due. Returns whether a poll may have records now.
+    fn run(&mut self, _context: &mut TaskContext<'_>) -> Result<bool> {
+        Ok(false)
+    }
+
+    /// When to call [`Self::run`].
+    fn timers(&self) -> Vec<Option<Instant>> {
+        Vec::new()
+    }
+
+    /// Called for each polled record, in their order. `None` if a transform has dropped it.
+    fn acknowledge(&mut self, _stored: Option<Stored>) {}
+
+    /// Called when the task commits its offsets.
+    fn flush(&mut self, _context: &mut TaskContext<'_>) {}
+
+    fn owns(&self, _client: ClientId) -> bool {
+        false
+    }
+
+    /// Handles an event of a client that the source owns.
+    fn handle_event(&mut self, _client: ClientId, _event: AnyEvent, _context: &mut TaskContext<'_>) {}
+
+    fn close(&mut self, _clients: &mut Clients) {}
+
+    /// What keeps the source from working, while it tries again.
+    fn problem(&self) -> Option<&str> {
+        None
+    }
+
+    /// When periodic work has last succeeded.
+    fn last_success(&self) -> Option<Instant> {
+        None
+    }
+
+    /// Whether the producer has a card, and its records have histories.
+    fn has_visible_records(&self) -> bool {
+        true
+    }
+}
+
+/// Where Kafka has stored a record of a source.
+#[derive(Clone)]
+pub(crate) struct Stored {
+    pub topic: Rc<str>,
+    pub offset: i64,
 }
 
 pub(crate) struct SourceContext<'a> {
     pub clock: Clock,
     pub external: &'a mut External,
+    pub clients: &'a mut Clients,
     /// Returns the committed offset of a source partition, or null.
     pub offset_of: &'a dyn Fn(&Value) -> Value,
 }

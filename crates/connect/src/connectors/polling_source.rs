@@ -59,7 +59,7 @@ pub(super) fn read(config: &mut Reader) -> Box<dyn Source> {
 }
 
 impl Source for PollingSource {
-    fn poll(&mut self, context: &mut SourceContext<'_>) -> Result<(Vec<SourceRecord>, Duration)> {
+    fn poll(&mut self, context: &mut SourceContext<'_>) -> Result<(Vec<SourceRecord>, Option<Duration>)> {
         if self.selected.is_empty() {
             for table in context.external.stores.database.tables() {
                 if self.reads(&table.definition) {
@@ -77,7 +77,7 @@ impl Source for PollingSource {
             let position = (is_last && !self.is_bulk()).then(|| (partition_of(&table), write_position(position)));
             records.push(SourceRecord { record: Some(self.record(&table, &row)), position });
         }
-        Ok((records, if self.selected.is_empty() { self.poll_interval } else { Duration::ZERO }))
+        Ok((records, Some(if self.selected.is_empty() { self.poll_interval } else { Duration::ZERO })))
     }
 
     fn check_offset(&self, offset: &Value) -> Result<(), String> {

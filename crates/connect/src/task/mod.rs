@@ -10,7 +10,7 @@ use std::fmt;
 use std::rc::Rc;
 
 use shore_app::external::External;
-use shore_app::{ClientId, Clients, Clock, Output, PendingWork};
+use shore_app::{ClientId, Clients, Clock, OtherCluster, Output, PendingWork};
 use shore_base::{Duration, Instant, Random};
 use shore_client::{AnyEvent, ClientConfig};
 
@@ -20,7 +20,7 @@ pub(crate) use self::sink::{ConsumerOverrides, SinkConfig};
 pub(crate) use self::source::SourceConfig;
 use self::source::SourceTask;
 use self::writer::Writer;
-use crate::connectors::{Connector, Direction};
+use crate::connectors::{Connector, Direction, Source};
 use crate::data::Value;
 use crate::error::{Error, Result};
 use crate::worker::{Storage, SyncTicket, WorkerConfig};
@@ -88,6 +88,7 @@ pub(crate) struct TaskContext<'a> {
     pub worker: &'a WorkerConfig,
     /// All topics, if a sink has `topics.regex`.
     pub cluster_topics: &'a [String],
+    pub other_cluster: Option<&'a OtherCluster>,
 }
 
 impl Task {
@@ -96,7 +97,8 @@ impl Task {
             Direction::Source(source, config) => (Work::Source(Box::new(SourceTask::new(source, config))), "producer"),
             Direction::Sink(sink, config) => (Work::Sink(Box::new(SinkTask::new(sink, config))), "dlq-producer"),
         };
-        let writer = Writer::new(format!("connector-{producer}-{id}"));
+        let is_visible = !matches!(&work, Work::Source(task) if !task.source.has_visible_records());
+        let writer = Writer::new(format!("connector-{producer}-{id}"), is_visible);
         let common =
             Common { id, is_paused: false, pipeline: connector.pipeline.with_defaults(worker), copied: 0, writer };
         Self { connector, common, phase: Phase::Starting(storage.sync()), error: None, is_cancelled: false, work }
@@ -116,7 +118,10 @@ impl Task {
         }
         if matches!(self.phase, Phase::Flushing { deadline } if deadline <= now || self.common.writer.is_idle()) {
             match &mut self.work {
-                Work::Source(source) => source.commit(&mut self.common, context),
+                Work::Source(task) => {
+                    task.commit(&mut self.common, context);
+                    task.source.close(context.clients);
+                }
                 Work::Sink(sink) => sink.close(&self.common, context),
             }
             self.common.writer.abort(context.clients);
@@ -160,13 +165,22 @@ impl Task {
     }
 
     pub fn owns(&self, client: ClientId) -> bool {
-        self.common.writer.owns(client) || self.consumer() == Some(client)
+        self.common.writer.owns(client)
+            || self.consumer() == Some(client)
+            || self.source().is_some_and(|it| it.owns(client))
     }
 
-    pub fn handle_event(&mut self, event: AnyEvent, context: &mut TaskContext<'_>) {
+    pub fn handle_event(&mut self, client: ClientId, event: AnyEvent, context: &mut TaskContext<'_>) {
         let result = match (event, &mut self.work) {
             (AnyEvent::Consumer(event), Work::Sink(sink)) if self.phase == Phase::Running => {
                 sink.handle_event(event, context)
+            }
+            (event, Work::Source(task)) if task.source.owns(client) => {
+                return task.source.handle_event(client, event, context);
+            }
+            (AnyEvent::Producer(event), Work::Source(task)) => {
+                task.handle_producer_event(&event);
+                self.common.writer.handle_event(AnyEvent::Producer(event))
             }
             (event, _) => self.common.writer.handle_event(event),
         };
@@ -184,6 +198,10 @@ impl Task {
 
     pub fn sink(&self) -> Option<&SinkTask> {
         if let Work::Sink(sink) = &self.work { Some(sink) } else { None }
+    }
+
+    pub fn source(&self) -> Option<&dyn Source> {
+        if let Work::Source(task) = &self.work { Some(&*task.source) } else { None }
     }
 
     fn consumer(&self) -> Option<ClientId> {

@@ -1,15 +1,16 @@
 //! A source task. It commits the position of a record only when Kafka has acknowledged that record and all before it.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::rc::Rc;
 use std::task::Poll;
 
 use shore_base::{Duration, Instant};
-use shore_client::SendId;
 use shore_client::calls::NewTopic;
+use shore_client::{ProducerEvent, SendId};
 
 use super::{Common, TaskContext};
 use crate::config::{MAX_INT, Reader};
-use crate::connectors::{Source, SourceContext, SourceRecord};
+use crate::connectors::{Source, SourceContext, SourceRecord, Stored};
 use crate::data::Value;
 use crate::error::Result;
 use crate::worker::{Topic, offset_key};
@@ -20,13 +21,15 @@ const MIN_POLL_DELAY: Duration = Duration::from_millis(20);
 
 #[derive(Clone)]
 pub(super) struct SourceTask {
-    source: Box<dyn Source>,
+    pub source: Box<dyn Source>,
     config: SourceConfig,
     polled: VecDeque<SourceRecord>,
     in_flight: VecDeque<Sent>,
+    /// The acknowledged records among those in flight.
+    stored: BTreeMap<SendId, Stored>,
     /// By their key in the offsets topic.
     committable: BTreeMap<String, Value>,
-    poll_at: Instant,
+    poll_at: Option<Instant>,
     commit_at: Option<Instant>,
 }
 
@@ -67,8 +70,9 @@ impl SourceTask {
             config,
             polled: VecDeque::new(),
             in_flight: VecDeque::new(),
+            stored: BTreeMap::new(),
             committable: BTreeMap::new(),
-            poll_at: Instant::ZERO,
+            poll_at: Some(Instant::ZERO),
             commit_at: None,
         }
     }
@@ -76,15 +80,17 @@ impl SourceTask {
     pub fn run(&mut self, task: &mut Common, context: &mut TaskContext<'_>) -> Result<()> {
         let now = context.clock.now;
         self.collect_acknowledged(task);
+        let is_due = self.source.run(context)? || self.poll_at.is_some_and(|at| at <= now);
         let has_room = self.polled.is_empty() && self.in_flight.len() < MAX_IN_FLIGHT;
-        if has_room && !task.is_paused && self.poll_at <= now {
+        if has_room && !task.is_paused && is_due {
             let state = &context.storage.state;
             let offset_of =
                 &|partition: &Value| state.get(Topic::Offsets, &offset_key(&task.id.connector, partition)).clone();
+            let TaskContext { clock, external, clients, .. } = context;
             let (records, delay) =
-                self.source.poll(&mut SourceContext { clock: context.clock, external: context.external, offset_of })?;
+                self.source.poll(&mut SourceContext { clock: *clock, external, clients, offset_of })?;
             self.polled = records.into();
-            self.poll_at = now + delay.max(MIN_POLL_DELAY);
+            self.poll_at = delay.map(|delay| now + delay.max(MIN_POLL_DELAY));
         }
         self.send(task, context)?;
         if self.commit_at.is_none_or(|at| at <= now) {
@@ -95,6 +101,7 @@ impl SourceTask {
 
     pub fn commit(&mut self, task: &mut Common, context: &mut TaskContext<'_>) {
         self.collect_acknowledged(task);
+        self.source.flush(context);
         self.commit_at = Some(context.clock.now + context.worker.flush_interval);
         while let Some((key, offset)) = self.committable.pop_first() {
             context.storage.write(Topic::Offsets, key, offset);
@@ -111,7 +118,15 @@ impl SourceTask {
     }
 
     pub fn timers(&self, task: &Common) -> Vec<Option<Instant>> {
-        vec![Some(self.poll_at), self.commit_at, task.pipeline.retry_at()]
+        [vec![self.poll_at, self.commit_at, task.pipeline.retry_at()], self.source.timers()].concat()
+    }
+
+    pub fn handle_producer_event(&mut self, event: &ProducerEvent) {
+        if let ProducerEvent::Delivered { topic, base_offset: base_offset @ 0.., records, .. } = event {
+            let topic: Rc<str> = topic.as_str().into();
+            let offsets = (*base_offset..).map(|offset| Stored { topic: topic.clone(), offset });
+            self.stored.extend(records.iter().copied().zip(offsets));
+        }
     }
 
     fn send(&mut self, task: &mut Common, context: &mut TaskContext<'_>) -> Result<()> {
@@ -148,6 +163,7 @@ impl SourceTask {
         while let Some(sent) =
             self.in_flight.pop_front_if(|sent| sent.id.is_none_or(|id| task.writer.is_acknowledged(id)))
         {
+            self.source.acknowledge(sent.id.and_then(|id| self.stored.remove(&id)));
             task.copied += u64::from(sent.id.is_some());
             if let Some((partition, offset)) = sent.position {
                 self.committable.insert(offset_key(&task.id.connector, &partition), offset);

@@ -14,6 +14,7 @@ use crate::worker::{CALL_OPTIONS, patient_producer};
 #[derive(Clone, Default)]
 pub(super) struct Writer {
     client_id: String,
+    is_visible: bool,
     producer: Option<ClientId>,
     admin: Option<ClientId>,
     /// A failed record stays here, so that no offset after it is committed.
@@ -25,8 +26,8 @@ pub(super) struct Writer {
 }
 
 impl Writer {
-    pub fn new(client_id: String) -> Self {
-        Self { client_id, ..Self::default() }
+    pub fn new(client_id: String, is_visible: bool) -> Self {
+        Self { client_id, is_visible, ..Self::default() }
     }
 
     /// Creates a topic unless it exists. Returns false until that is done.
@@ -48,8 +49,13 @@ impl Writer {
     /// Returns `None` while the producer's buffer is full.
     pub fn send(&mut self, topic: &str, record: Record, context: &mut TaskContext<'_>) -> Result<Option<SendId>> {
         let producer = *self.producer.get_or_insert_with(|| {
-            let config = patient_producer(context.client_config(&self.client_id));
-            context.clients.open_producer(config)
+            let mut config = context.client_config(&self.client_id);
+            config.tracks_records &= self.is_visible;
+            let producer = context.clients.open_producer(patient_producer(config));
+            if !self.is_visible {
+                context.clients.hide(producer);
+            }
+            producer
         });
         match context.clients.producer(producer).send(context.clock.now, topic, record) {
             Ok(id) => {

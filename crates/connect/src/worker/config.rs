@@ -4,7 +4,8 @@ use shore_base::Duration;
 use shore_client::ClientConfig;
 use shore_client::calls::NewTopic;
 
-use crate::config::{ConfigError, Reader};
+use crate::config::{ConfigError, Reader, describe_unused};
+use crate::connectors::mirror::{Flow, MirrorProperties};
 use crate::converters::{self, Converter};
 use crate::task::ConsumerOverrides;
 use crate::{Config, Connector, PORT};
@@ -20,6 +21,8 @@ pub struct Settings {
     pub configs: Config,
     /// The connectors with which a standalone worker starts. `None` for a distributed worker.
     pub standalone: Option<Vec<Config>>,
+    /// Makes this the worker of MirrorMaker 2 for one direction. `configs` is then the whole `mm2.properties`.
+    pub flow: Option<Flow>,
 }
 
 pub(crate) struct WorkerConfig {
@@ -32,6 +35,8 @@ pub(crate) struct WorkerConfig {
     pub consumer: ConsumerOverrides,
     pub mode: Mode,
     pub warning: Option<String>,
+    /// The connectors that a worker of MirrorMaker creates.
+    pub connectors: Vec<Config>,
 }
 
 pub(crate) enum Mode {
@@ -52,10 +57,13 @@ pub(crate) struct Distributed {
 impl Settings {
     /// Validates the configs of the worker and of its connectors.
     pub fn check(&self) -> Result<(), ConfigError> {
-        WorkerConfig::read(self, ClientConfig::default())?;
-        let connectors = self.standalone.as_deref().unwrap_or_default();
+        let worker = WorkerConfig::read(self, ClientConfig::default())?;
+        let connectors = self.standalone.as_deref().unwrap_or(&worker.connectors);
         for (index, config) in connectors.iter().enumerate() {
-            Connector::parse(config)?;
+            match self.flow {
+                Some(_) => Connector::check(&config["name"], config).map(drop)?,
+                None => Connector::parse(config).map(drop)?,
+            }
             if connectors[..index].iter().any(|earlier| earlier["name"] == config["name"]) {
                 return Err(format!("Connector {} already exists", config["name"]).into());
             }
@@ -65,12 +73,19 @@ impl Settings {
 
     /// The `group.id` of a distributed worker.
     pub fn group(&self) -> Option<&str> {
-        self.standalone.is_none().then(|| self.configs.get("group.id").map_or("connect-cluster", String::as_str))
+        let configured = || self.configs.get("group.id").map_or("connect-cluster", String::as_str);
+        self.standalone.is_none().then(|| self.flow.as_ref().map_or_else(configured, Flow::group))
     }
 }
 
 impl WorkerConfig {
     pub(crate) fn read(settings: &Settings, client: ClientConfig) -> Result<Self, String> {
+        if let Some(flow) = &settings.flow {
+            let properties = MirrorProperties::read(&settings.configs)?;
+            let (settings, connectors) = properties.worker(flow, &settings.name);
+            let warning = describe_unused(&properties.unused_keys());
+            return Ok(Self { connectors, warning, ..Self::read(&settings, client)? });
+        }
         let mut configs = settings.configs.clone();
         for key in ["key.converter", "value.converter"] {
             configs.entry(key.to_owned()).or_insert_with(|| converters::CLASSES[0].to_owned());
@@ -101,6 +116,7 @@ impl WorkerConfig {
                 },
             },
             warning: config.describe_unused(),
+            connectors: Vec::new(),
             client,
         };
         let errors = config.errors();

@@ -21,7 +21,7 @@ use std::rc::Rc;
 use shore_app::external::External;
 use shore_app::{
     ActorEvent, ActorState, Application, ClientId, ClientOutput, Clients, Clock, Context, HttpRequest, HttpResponse,
-    Output, PendingWork, RequestId,
+    OtherCluster, Output, PendingWork, RequestId,
 };
 use shore_base::{Duration, Instant, SmallMap, SmallSort, WallTime, calendar};
 use shore_client::{
@@ -76,6 +76,9 @@ pub struct Worker {
     cluster_topics: Vec<String>,
     discovery_call: Option<CallId>,
     discover_at: Instant,
+    other_cluster: Option<Rc<OtherCluster>>,
+    /// A worker of MirrorMaker writes its connectors once, when it first leads the group.
+    has_written_connectors: bool,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -138,6 +141,8 @@ impl Worker {
             cluster_topics: Vec::new(),
             discovery_call: None,
             discover_at: now,
+            other_cluster: None,
+            has_written_connectors: false,
         })
     }
 
@@ -173,9 +178,17 @@ impl Worker {
     }
 
     fn for_each_task(&mut self, external: &mut External, mut call: impl FnMut(&mut Task, &mut TaskContext<'_>)) {
-        let Self { clock, clients, storage, outputs, config, cluster_topics, .. } = self;
-        let context =
-            &mut TaskContext { clock: *clock, clients, external, storage, outputs, worker: config, cluster_topics };
+        let Self { clock, clients, storage, outputs, config, cluster_topics, other_cluster, .. } = self;
+        let context = &mut TaskContext {
+            clock: *clock,
+            clients,
+            external,
+            storage,
+            outputs,
+            worker: config,
+            cluster_topics,
+            other_cluster: other_cluster.as_deref(),
+        };
         for task in self.tasks.values_mut() {
             let phase = task.phase;
             call(task, context);
@@ -202,7 +215,7 @@ impl Worker {
             }
             (event, ..) => self.for_each_task(external, |task, context| {
                 if task.owns(client) {
-                    task.handle_event(event.clone(), context);
+                    task.handle_event(client, event.clone(), context);
                 }
             }),
         }
@@ -307,6 +320,9 @@ impl Worker {
 impl Application for Worker {
     fn run(&mut self, context: &mut Context<'_>) {
         self.clock = context.clock;
+        if self.other_cluster.is_none() {
+            self.other_cluster = context.host.other_cluster().cloned().map(Rc::new);
+        }
         if self.life == Life::New {
             self.life = Life::Running;
             let port = self.config.port;

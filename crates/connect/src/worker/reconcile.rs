@@ -23,6 +23,7 @@ impl Worker {
         let is_current = self.storage.is_synced(self.last_write);
         let mut has_written = self.report_statuses(&jobs, is_current);
         if is_current && self.is_leader() {
+            has_written |= self.write_own_connectors();
             has_written |= self.write_task_configs();
             has_written |= self.remove_old_statuses();
         }
@@ -109,6 +110,25 @@ impl Worker {
     fn status(&self, job: &Job, state: &str, trace: Option<String>) -> Value {
         let version = self.storage.state.connector(job.connector()).map(|connector| connector.plugin.version);
         object! { "state": state, "trace": trace, "worker_id": &self.config.id, "generation": self.generation(), "version": version }
+    }
+
+    /// Makes the stored connectors those of the `mm2.properties`.
+    fn write_own_connectors(&mut self) -> bool {
+        let is_due = self.settings.flow.is_some() && self.storage.is_loaded() && !self.has_written_connectors;
+        if !is_due {
+            return false;
+        }
+        self.has_written_connectors = true;
+        let mut stored = self.storage.state.connectors.clone();
+        for config in &self.config.connectors {
+            if stored.remove(&config["name"]).is_none_or(|stored| stored.config != *config) {
+                self.storage.put_connector(&config["name"], Some(config));
+            }
+        }
+        for name in stored.keys() {
+            self.storage.put_connector(name, None);
+        }
+        true
     }
 
     fn write_task_configs(&mut self) -> bool {

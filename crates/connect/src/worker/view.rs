@@ -2,7 +2,7 @@
 use std::collections::BTreeSet;
 
 use shore_app::external::External;
-use shore_base::Collect;
+use shore_base::{Collect, Instant};
 
 use super::Worker;
 use super::config::Mode;
@@ -35,6 +35,8 @@ pub struct TaskView {
     pub worker: Option<String>,
     pub failure: Option<TaskFailure>,
     pub retry_reason: Option<String>,
+    /// When MirrorMaker has last translated offsets.
+    pub last_success: Option<Instant>,
     pub copied: u64,
     pub skipped: u64,
     pub buffered: usize,
@@ -94,6 +96,11 @@ impl Worker {
         matches!(&self.config.mode, Mode::Distributed(config) if config.topics.iter().any(|topic| topic.name == name))
     }
 
+    /// Names the configs of the worker that have no effect.
+    pub fn warning(&self) -> Option<&str> {
+        self.config.warning.as_deref()
+    }
+
     /// Why the worker cannot use its topics.
     pub fn problem(&self) -> Option<&str> {
         self.storage.topics()?.problem.as_deref()
@@ -141,6 +148,7 @@ impl Worker {
     }
 
     fn task_view(&self, task: &Task) -> TaskView {
+        let problem = task.source().and_then(|source| source.problem());
         TaskView {
             worker: Some(self.settings.name.clone()),
             failure: task.error.as_ref().map(|error| TaskFailure {
@@ -148,7 +156,8 @@ impl Worker {
                 root_cause: error.root_cause().message.clone(),
                 offset: error.offset,
             }),
-            retry_reason: task.sink().and_then(|sink| sink.retry_reason()).map(str::to_owned),
+            retry_reason: task.sink().and_then(|sink| sink.retry_reason()).or(problem).map(str::to_owned),
+            last_success: task.source().and_then(|source| source.last_success()),
             copied: task.common.copied,
             skipped: task.common.pipeline.skipped,
             buffered: task.sink().map_or(0, |sink| sink.sink.buffered()),

@@ -50,7 +50,7 @@ impl Engine {
     pub fn broker_configs(&self) -> Vec<(NodeId, NodeAction)> {
         let mut actions = Vec::new();
         for (&id, slot) in &self.nodes {
-            if let rack @ Some(_) = slot.rack() {
+            if let rack @ Some(_) = self.planned_rack(id).or_else(|| slot.rack()) {
                 actions.push((id, NodeAction::SetRack { rack }));
             }
             if slot.advertised.is_some() {

@@ -54,6 +54,14 @@ impl Engine {
         configs.any(|configs| configs.get(SELECTOR_CONFIG).is_some_and(|class| !class.is_empty()))
     }
 
+    /// The rack that `assign-racks` has yet to give to a broker. A reload restarts all brokers, and so completes that.
+    pub(super) fn planned_rack(&self, broker: NodeId) -> Option<String> {
+        self.rolling_restart.as_ref()?.remaining.iter().find_map(|(id, action)| match action {
+            NodeAction::SetRack { rack } if *id == broker => rack.clone(),
+            _ => None,
+        })
+    }
+
     pub fn act_on_restarts(&mut self, action: RestartAction) -> Result<(), ActionError> {
         let brokers: Vec<i32> = self.nodes.iter().filter(|(_, slot)| slot.is_broker()).map(|(id, _)| id.0).collect();
         let downtime = if let RestartAction::All { downtime } = action { downtime } else { None };

@@ -87,6 +87,11 @@ impl Engine {
         Some(Ok(()))
     }
 
+    /// Makes the ids of later actions greater than this number.
+    pub fn number_actions_from(&mut self, number: u64) {
+        self.tracked.last_action_id = number;
+    }
+
     /// The id that [`Self::take_action_id`] returns next.
     pub fn next_action_id(&self) -> ActionId {
         ActionId(self.tracked.last_action_id + 1)

@@ -234,16 +234,12 @@ impl Engine {
         match output {
             Output::Client(ClientOutput::Network { client, output }) => self.handle_client_output(id, client, output),
             Output::Client(ClientOutput::Opened { client, name }) => self.add_client_actor(id, client, &name),
-            Output::Client(ClientOutput::Closed { client }) => {
-                let closed = self.actors.running_mut(id).and_then(|running| running.client_actors.remove(&client));
-                if let Some(closed) = closed {
-                    self.remove_actor(closed);
-                }
-            }
+            Output::Client(ClientOutput::Closed { client }) => self.remove_client(id, client),
             Output::Event(event) => self.handle_client_output(id, ClientId::MAIN, shore_client::Output::Event(event)),
             Output::HttpRequest(number, request) => self.send_http(Sender::App(id), number, request),
             Output::CancelHttp(number) => self.cancel_requests(Sender::App(id), Some(number)),
             Output::HttpResponse(request, response) => self.send_http_response(request, response),
+            Output::StartProgram(process, _) if self.refuse_program(child(process)) => {}
             Output::StartProgram(process, file) => self.report_program(child(process), Some(file)),
             Output::StartApplication(process, spec) => self.start_process(child(process), *spec),
             Output::Log(line) => self.log_for_actor(id, &line),
@@ -297,6 +293,17 @@ impl Engine {
         self.add_actor(name.clone(), Body::Client(Box::new(ClientCard::new(owner, client))));
         if let Some(group) = group {
             self.recorder.add(self.now, || EventKind::ProgramConsumerAdded { name, group });
+        }
+    }
+
+    /// A client without an actor of its own has its connections among those of its application.
+    fn remove_client(&mut self, owner: ActorId, client: ClientId) {
+        if let Some(actor) = self.actors.running_mut(owner).and_then(|running| running.client_actors.remove(&client)) {
+            return self.remove_actor(actor);
+        }
+        let conns = self.actors.get(owner).into_iter().flat_map(|actor| actor.conns.keys().copied());
+        for local_id in conns.filter(|local_id| local_id.client == client).collect::<Vec<_>>() {
+            self.disconnect_client(Endpoint::Actor(owner), local_id);
         }
     }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_app::{Application, Clock, Context, Environment, Host, LogDirectories};
+use shore_app::{Application, Clock, Context, Environment, Host, LogDirectories, OtherCluster};
 use shore_base::{NodeId, Random, SmallMap, Uuid};
 use shore_broker::{issued_credentials, node_directory};
 use shore_client::{ClientConfig, TlsConfig};
@@ -36,6 +36,7 @@ impl Engine {
             nodes: &self.nodes,
             version_limits: &self.version_limits,
             uplink: self.uplink.as_ref(),
+            other_cluster: self.gateway.as_ref().map(|gateway| &gateway.cluster),
         };
         let mut context = Context { clock, files: &mut running.files, external: &mut self.external, host: &host };
         call(&mut *running.app, &mut context);
@@ -88,6 +89,7 @@ impl Engine {
             nodes: &self.nodes,
             version_limits: &self.version_limits,
             uplink: self.uplink.as_ref(),
+            other_cluster: self.gateway.as_ref().map(|gateway| &gateway.cluster),
         }
     }
 }
@@ -102,6 +104,7 @@ pub(crate) struct AppHost<'a> {
     nodes: &'a SmallMap<NodeId, NodeSlot>,
     version_limits: &'a VersionLimits,
     uplink: Option<&'a Uplink>,
+    other_cluster: Option<&'a OtherCluster>,
 }
 
 impl AppHost<'_> {
@@ -166,6 +169,10 @@ impl Host for AppHost<'_> {
         self.zone
     }
 
+    fn other_cluster(&self) -> Option<&OtherCluster> {
+        self.other_cluster
+    }
+
     fn environment(&self, name: &str) -> Environment {
         let voters = self.nodes.values().next().map(|slot| slot.config.voters()).unwrap_or_default();
         Environment {
@@ -173,6 +180,7 @@ impl Host for AppHost<'_> {
             wall: self.clock.wall,
             client: self.client_config(name),
             controllers: voters.into_iter().map(|voter| (voter.host, voter.port)).collect(),
+            other_cluster: self.other_cluster.cloned(),
             is_interactive: false,
         }
     }

@@ -8,7 +8,7 @@ use shore_base::{ConnId, NodeId};
 use shore_broker::ListenerId;
 use shore_wire::frame::Frame;
 
-use super::{Engine, WorldOutput};
+use super::{Engine, Payload, WorldOutput};
 use crate::event::{Direction, EventKind};
 use crate::links::{Client, Endpoint, LocalId, Transport};
 use crate::queue::Pending;
@@ -33,6 +33,11 @@ impl Engine {
     /// Connects a client to the node that listens at an address.
     pub(crate) fn dial(&mut self, endpoint: Endpoint, local_id: LocalId, host: &str, port: u16, transport: Transport) {
         let listener = self.find_listener(endpoint, host, port);
+        if let (Endpoint::Actor(actor), None) = (endpoint, listener)
+            && self.dial_other_cluster((actor, local_id), (host, port), &transport)
+        {
+            return;
+        }
         let mismatch = listener.and_then(|(node, listener)| transport.mismatch(self.nodes[&node].protocol(listener)));
         let listener = listener.filter(|_| mismatch.is_none());
         if let (Endpoint::Actor(actor), None) = (endpoint, listener) {
@@ -60,7 +65,7 @@ impl Engine {
         self.send_over(conn, Direction::ToNode, Pending::Dialled { conn });
     }
 
-    fn find_listener(&self, from: Endpoint, host: &str, port: u16) -> Option<(NodeId, ListenerId)> {
+    pub(super) fn find_listener(&self, from: Endpoint, host: &str, port: u16) -> Option<(NodeId, ListenerId)> {
         let listener = self.nodes.iter().find_map(|(&node, slot)| Some((node, slot.listener(host, port)?)));
         if listener.is_some() || !matches!(from, Endpoint::Node(_)) {
             return listener;
@@ -74,6 +79,9 @@ impl Engine {
         let Some(conn) = self.conns_of(endpoint).and_then(|conns| conns.get(&local_id)).copied() else { return };
         if self.peers.as_ref().is_some_and(|peers| peers.contains_key(&conn)) {
             return self.outputs.push_back(WorldOutput::SendRequest { conn, frame });
+        }
+        if self.send_to_other_cluster(conn, Payload::Request(frame.clone())) {
+            return;
         }
         self.send_over(conn, Direction::ToNode, Pending::Request { conn, frame: frame.clone() });
         self.recorder.add(self.now, || EventKind::RequestSent { conn, frame });
@@ -89,6 +97,9 @@ impl Engine {
     pub(super) fn close_client_side(&mut self, conn: ConnId) {
         if self.peers.as_mut().is_some_and(|peers| peers.remove(&conn).is_some()) {
             return self.outputs.push_back(WorldOutput::Disconnect { conn });
+        }
+        if self.send_to_other_cluster(conn, Payload::Disconnect) {
+            return;
         }
         let Some(connection) = self.links.get_mut(conn).filter(|connection| !connection.is_client_closed) else {
             return;
@@ -141,7 +152,7 @@ impl Engine {
             Client::Host | Client::External(_) => (Endpoint::External, conn.into()),
         };
         match endpoint {
-            Endpoint::External => self.outputs.push_back(match event {
+            Endpoint::External => self.send_to_outside_client(match event {
                 ConnectionEvent::Opened => return,
                 ConnectionEvent::Response(body) => WorldOutput::Respond { conn, frame: Frame::from_body(body) },
                 ConnectionEvent::Closed => {

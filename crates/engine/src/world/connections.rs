@@ -93,7 +93,7 @@ impl Engine {
         self.links.get(conn).is_some_and(|connection| self.links.is_direct(connection))
     }
 
-    fn is_down(&self, node: NodeId) -> bool {
+    pub(super) fn is_down(&self, node: NodeId) -> bool {
         self.nodes.get(&node).is_none_or(NodeSlot::is_down)
     }
 
@@ -178,7 +178,7 @@ impl Engine {
         let Some(connection) = self.links.get(conn).filter(|connection| !connection.is_node_closed) else { return };
         if self.links.is_direct(connection) {
             self.recorder.add(self.now, || EventKind::Response { conn, frame: frame.clone() });
-            self.outputs.push_back(WorldOutput::Respond { conn, frame });
+            self.send_to_outside_client(WorldOutput::Respond { conn, frame });
             return;
         }
         let Some(frame) = self.apply_rules_to_response(conn, frame) else { return };
@@ -200,7 +200,7 @@ impl Engine {
         self.recorder.add(self.now, || EventKind::Closed { conn, reason: reason.clone() });
         if self.is_direct(conn) {
             self.links.remove(conn);
-            self.outputs.push_back(WorldOutput::Close { conn, reason });
+            self.send_to_outside_client(WorldOutput::Close { conn, reason });
         } else {
             self.send_over(conn, Direction::ToClient, Pending::ClosedForClient { conn });
         }

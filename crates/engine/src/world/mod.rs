@@ -8,6 +8,7 @@ mod connections;
 mod http;
 mod logs;
 mod nodes;
+mod other_cluster;
 mod processes;
 mod programs;
 mod security;
@@ -41,6 +42,8 @@ use crate::trace::{EntryKind, Trace};
 pub use app_log::ApplicationFailure;
 use http::Http;
 pub use logs::HostFiles;
+use other_cluster::Gateway;
+pub use other_cluster::{Packet, Payload, REMOTE_USER};
 pub use security::ClientConnection;
 use shore_wire::security::acl::{Acl, smallest_set};
 use shutdown::Shutdown;
@@ -73,6 +76,8 @@ pub struct Engine {
     /// Outbound connections to remote nodes, each with its local node and that node's id for it. `None` if the host has
     /// no network.
     peers: Option<SmallMap<ConnId, (NodeId, ConnId)>>,
+    /// Set if there is another cluster.
+    gateway: Option<Box<Gateway>>,
     pub(crate) actors: Actors,
     pub(crate) external: External,
     pub(crate) catalogue: Box<dyn Catalogue>,
@@ -151,6 +156,7 @@ impl Engine {
             links: Links::new(seed),
             uplink: None,
             peers: None,
+            gateway: None,
             actors: Actors::default(),
             external: External::default(),
             catalogue: Box::new(catalogue),
@@ -188,6 +194,11 @@ impl Engine {
         self.nodes.insert(node, NodeSlot::new(config, disk));
         self.update_zones();
         self.start_node(node);
+    }
+
+    /// The seed of [`Self::new`].
+    pub fn seed(&self) -> u64 {
+        self.seed
     }
 
     /// The virtual time.

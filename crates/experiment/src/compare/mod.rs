@@ -118,6 +118,10 @@ impl Comparison {
             scenario.check_leaders()?;
             scenario.check_deployments().map_err(|error| format!("in variant {letter}, {error}"))?;
             let cost = estimate(&scenario);
+            if let Some((first, ..)) = scenario.set_up.second_cluster().filter(|_| cost.records == 0) {
+                let way_out = "add one there, or rewind to a time before the failover";
+                return Err(format!("no simulated producer sends records in {first}; {way_out}").into());
+            }
             if cost.records == 0 {
                 return Err("no simulated producer sends records; add one on the stage".into());
             }
@@ -198,6 +202,12 @@ fn estimate(scenario: &Scenario) -> Cost {
         };
         cost.records += records;
         cost.disk_bytes = cost.disk_bytes.saturating_add(records.saturating_mul(size * replicas as u64));
+    }
+    if set_up.second_cluster().is_some() {
+        // MirrorMaker writes each record again.
+        cost.records *= 2;
+        cost.disk_bytes = cost.disk_bytes.saturating_mul(2);
+        requests *= 2;
     }
     let clients = set_up.consumers().count() as u64 + set_up.brokers as u64;
     cost.millis =

@@ -5,14 +5,16 @@ use std::rc::Rc;
 use serde::{Deserialize, Serialize};
 use shore_base::{Duration, SmallSort};
 use shore_broker::{broker_config_default, default_configs};
-use shore_sim::{Action, ConsumerSpec, LinkAction, NodeAction, ProducerSpec, SecurityAction, ZoneAction};
+use shore_sim::{
+    Action, ClusterAction, ConsumerSpec, LinkAction, NodeAction, ProducerSpec, SecurityAction, ZoneAction,
+};
 use shore_view::message::Pricing;
 use shore_view::text;
 
 use super::{Comparison, LETTERS, Measure, RunResult};
 use crate::import::TAB_RETENTION;
 use crate::report::{Line, MODEL, Plot, Report};
-use crate::scenario::{PRODUCERS_START, SetUp, clock};
+use crate::scenario::{PRODUCERS_START, Scenario, SetUp, clock};
 
 /// A healthy cluster acknowledges a record within this time, also with a usual `linger.ms`.
 const USUAL_WRITE_MICROS: u64 = 250_000;
@@ -253,16 +255,35 @@ impl Comparison {
         if set_ups.iter().flat_map(SetUp::producers).any(|spec| spec.compression != shore_sim::Codec::None) {
             notes.push("The records are generated, so your own will compress differently.".to_owned());
         }
-        let fails_broker = |action: Action| {
-            matches!(action, Action::Node(_, NodeAction::Kill | NodeAction::LosePower))
-                || matches!(action, Action::Link(LinkAction::Isolate { .. }))
-                || matches!(action, Action::Zone(ZoneAction::Kill { .. } | ZoneAction::Isolate { .. }))
-        };
-        if self.scenario.steps.iter().any(|step| fails_broker(step.action())) {
+        if self.scenario.steps.iter().any(|step| fails_broker(&step.action())) {
             notes.push("Kafka can need a few seconds longer to replace a leader.".to_owned());
+        }
+        if self.scenario.steps.iter().any(|step| fails_over(&step.action())) {
+            notes.push("Records that were never copied from the failed cluster count as lost.".to_owned());
+        }
+        if self.scenario.first_outage().is_some() && self.scenario.set_up.racks().len() > 1 {
+            notes.push("The traffic between zones is that before the first failure.".to_owned());
         }
         notes
     }
+}
+
+impl Scenario {
+    /// When the first broker, zone or cluster fails.
+    pub(super) fn first_outage(&self) -> Option<Duration> {
+        let outages = self.steps.iter().filter(|step| fails_broker(&step.action()) || fails_over(&step.action()));
+        outages.map(|step| step.at).min()
+    }
+}
+
+fn fails_broker(action: &Action) -> bool {
+    matches!(action, Action::Node(_, NodeAction::Kill | NodeAction::LosePower))
+        || matches!(action, Action::Link(LinkAction::Isolate { .. }))
+        || matches!(action, Action::Zone(ZoneAction::Kill { .. } | ZoneAction::Isolate { .. }))
+}
+
+fn fails_over(action: &Action) -> bool {
+    matches!(action, Action::Cluster(ClusterAction::FailOver { .. }))
 }
 
 /// The sentence that lists the results of [`SetUp::unusual_timeouts`].

@@ -5,8 +5,9 @@ use std::rc::Rc;
 use serde::{Deserialize, Serialize};
 use shore_base::{Collect, Duration, Instant, Random, Uuid, WallTime};
 use shore_history::recording::Recording;
-use shore_ledger::{Histogram, Lag, Ledger, RecordEntry, Traffic, WithLedger};
-use shore_sim::{Action, ActorEvent, ClientSpec, Event, EventKind, SecurityAction, World};
+use shore_ledger::{Counts, Histogram, Lag, Ledger, RecordEntry, Traffic, WithLedger};
+use shore_sim::{Action, ActorEvent, ClientSpec, Event, EventKind, SecurityAction, Side, World};
+use shore_view::capture::clusters::failover_losses;
 use shore_view::capture::ledger;
 use shore_view::message::ChartUnit;
 use shore_view::text;
@@ -21,6 +22,8 @@ const WALL: WallTime = WallTime::from_millis(1_767_225_600_000);
 /// Events pile up in a world until they are taken.
 const SLICE: Duration = Duration::from_millis(100);
 const MAX_POINTS: u64 = 240;
+/// How the names of the producers of MirrorMaker begin.
+const MIRROR_PRODUCERS: &str = "connector-producer-Mirror";
 const MAX_MARKERS: i64 = 100;
 
 /// The result of one run of a variant.
@@ -131,8 +134,7 @@ pub fn run(
 }
 
 fn play(mut scenario: Scenario, number: u32, on_second: &mut dyn FnMut()) -> Result<RunResult, String> {
-    let is_producer = |action: &mut Action| matches!(action, Action::Add(ClientSpec::Producer(_)));
-    let mut producers: Vec<Action> = scenario.set_up.actions.extract_if(.., is_producer).collect();
+    let mut producers: Vec<Action> = scenario.set_up.actions.extract_if(.., |action| adds_producer(action)).collect();
     // A run is short enough to keep all its records, so it needs no retention that only protects the tab.
     if let Some(Action::Security(SecurityAction::ConfigureNodes { config })) = scenario.set_up.actions.first_mut() {
         config.retain(|name, _| !TAB_RETENTION.contains(&name.as_str()));
@@ -141,7 +143,9 @@ fn play(mut scenario: Scenario, number: u32, on_second: &mut dyn FnMut()) -> Res
     let mut start = scenario.set_up.to_start(cluster_id, number.into(), WALL);
     start.disk_capacity = Some(MAX_DISK_BYTES);
     let mut world = start.start(|_, _| {}).map_err(|error| format!("the set-up fails: {error}"))?;
-    world.track_all_records();
+    for side in Side::BOTH {
+        world.with_side(side, |world| world.track_all_records());
+    }
     let mut run = Run { world, actions: Vec::new(), totals: Vec::new(), problem: None, on_second };
     run.advance(PRODUCERS_START)?;
     if let Some(problem) = run.problem.take() {
@@ -169,11 +173,18 @@ fn play(mut scenario: Scenario, number: u32, on_second: &mut dyn FnMut()) -> Res
     Ok(RunResult {
         variant: 0,
         number,
-        figures: figures(&run.world).to_vec(),
+        figures: figures_of_both(&run.world, scenario.first_outage().unwrap_or(scenario.end)).to_vec(),
         seconds_per_point,
-        series: series(ledger(&run.world), &scenario, &run.totals, seconds_per_point),
+        series: series(&run.world, &scenario, &run.totals, seconds_per_point),
         recording: Recording::of_actions(start, run.actions, end, end).encode()?.into(),
     })
+}
+
+fn adds_producer(action: &Action) -> bool {
+    match action {
+        Action::InCluster(_, action) => adds_producer(action),
+        action => matches!(action, Action::Add(ClientSpec::Producer(_))),
+    }
 }
 
 struct Run<'a> {
@@ -225,14 +236,18 @@ impl Run<'_> {
 
     /// The estimate of [`Comparison::check`] does not know what applications write.
     fn finish_second(&mut self) -> Result<(), String> {
-        let ledger = ledger(&self.world);
-        let counts = ledger.records().counts(|_| true);
+        let mut counts = Counts::default();
+        let (never_copied, mut repeated) = failover_losses(&self.world);
+        for (_, world) in self.world.sides() {
+            counts += ledger(world).records().counts(|_| true);
+            repeated += handled_twice(ledger(world));
+        }
         if counts.sent as u64 > MAX_RECORDS || self.world.file_bytes() > MAX_DISK_BYTES {
             let limits =
                 format!("{} records or {}", text::format_number(MAX_RECORDS as i64), text::size(MAX_DISK_BYTES));
             return Err(format!("the cluster has more than {limits}; lower the load, or end the run earlier"));
         }
-        self.totals.push([counts.acknowledged_then_lost as u64, handled_twice(ledger)]);
+        self.totals.push([counts.acknowledged_then_lost as u64 + never_copied, repeated]);
         (self.on_second)();
         Ok(())
     }
@@ -242,14 +257,48 @@ fn handled_twice(ledger: &Ledger) -> u64 {
     ledger.all_group_counts().map(|counts| counts.handled_twice).sum()
 }
 
+/// Adds up the counts of both clusters, and takes the worse of their times and lags.
+fn figures_of_both(world: &World, healthy_until: Duration) -> [u64; Measure::ALL.len()] {
+    let first = figures(world, healthy_until);
+    let Some(second) = world.second().map(|second| figures(second, healthy_until)) else { return first };
+    let (never_copied, handled_in_both) = failover_losses(world);
+    Measure::ALL.map(|measure| {
+        let [one, other] = [first[measure as usize], second[measure as usize]];
+        match measure {
+            Measure::Lost => one + other + never_copied,
+            Measure::HandledTwice => one + other + handled_in_both,
+            Measure::WritePause => one.max(other).max(failover_pause(world).as_micros() as u64),
+            Measure::Latency | Measure::HighestLatency | Measure::FinalWait => one.max(other),
+            Measure::HighestLag | Measure::FinalLag => one.max(other),
+            _ => one + other,
+        }
+    })
+}
+
+/// The time from a failover until a producer that has moved sends a record that is stored.
+fn failover_pause(world: &World) -> Duration {
+    let Some((from, failover)) = world.failover() else { return Duration::ZERO };
+    let has_more_to_send = |client: &ClientSpec| matches!(client, ClientSpec::Producer(it) if it.limit != Some(0));
+    if !failover.clients.iter().any(has_more_to_send) {
+        return Duration::ZERO;
+    }
+    let records = ledger(world.side(from.other())).records();
+    let has_moved =
+        |entry: &RecordEntry| failover.clients.iter().any(|it| *it.name() == *records.stream_of(entry).producer);
+    let stored = records.newest_first().map(|(_, entry)| entry).filter(|it| it.appends().next().is_some());
+    let times = stored.filter(|entry| entry.sent_at > failover.at && has_moved(entry)).map(|entry| entry.sent_at);
+    times.min().unwrap_or(world.now()).since(failover.at)
+}
+
 /// With several groups, the latencies and the lags are those of the worst one.
-fn figures(world: &World) -> [u64; Measure::ALL.len()] {
+fn figures(world: &World, healthy_until: Duration) -> [u64; Measure::ALL.len()] {
     let ledger = ledger(world);
     let counts = ledger.records().counts(|_| true);
+    let originals = ledger.records().counts(|stream| !stream.producer.starts_with(MIRROR_PRODUCERS));
     let end = world.now().since(Instant::ZERO).as_secs();
     let total = ledger.metrics().traffic(0..end + 1, None);
     let highest_lag = |traffic: &Traffic| traffic.lags.iter().map(|(_, lag)| *lag as u64).max().unwrap_or(0);
-    let lags = ledger.lags(world);
+    let lags = ledger.lags_of_readers(world);
     let of_groups = lags.chunk_by(|one, other| one.group == other.group);
     let final_lag = of_groups.map(|lags| lags.iter().map(|lag| lag.lag as u64).sum()).max().unwrap_or(0);
     let wait = oldest_wait(world, &lags).as_micros() as u64;
@@ -266,11 +315,13 @@ fn figures(world: &World) -> [u64; Measure::ALL.len()] {
         Measure::HighestLag => highest_lag(&total).max(final_lag),
         Measure::FinalLag => final_lag,
         Measure::FinalWait => wait,
-        Measure::Sent => counts.sent as u64,
+        Measure::Sent => originals.sent as u64,
         Measure::NetworkBytes => total.network_bytes,
         Measure::ZoneRate => {
+            // The rate is projected to a month, in which an outage would look like a saving.
             let start = PRODUCERS_START.as_secs();
-            ledger.metrics().traffic(start..end, None).zone_bytes(None) / end.saturating_sub(start).max(1)
+            let end = healthy_until.as_secs().max(start + 1);
+            ledger.metrics().traffic(start..end, None).zone_bytes(None) / (end - start)
         }
     })
 }
@@ -294,7 +345,23 @@ fn worst_latency(traffic: &Traffic, percent: u64) -> Option<u64> {
     traffic.end_to_end_latencies.iter().filter_map(percentile).max().map(|latency| latency.as_micros() as u64)
 }
 
-fn series(ledger: &Ledger, scenario: &Scenario, totals: &[[u64; 2]], step: u64) -> Vec<Series> {
+/// The charts of two clusters are added up, except for the totals, which cover both already, and for the latency.
+fn series(world: &World, scenario: &Scenario, totals: &[[u64; 2]], step: u64) -> Vec<Series> {
+    let mut all = series_of(ledger(world), scenario, totals, step);
+    let of_second = world.second().into_iter().flat_map(|second| series_of(ledger(second), scenario, totals, step));
+    for (series, other) in all.iter_mut().zip(of_second) {
+        if series.measure == Measure::WritePause {
+            series.subtitle.push_str(", with the copies");
+        }
+        let is_sum = !matches!(series.measure, Measure::Lost | Measure::HandledTwice | Measure::Latency);
+        for (point, other) in series.points.iter_mut().zip(other.points) {
+            *point = [*point, other].into_iter().flatten().reduce(|a, b| if is_sum { a + b } else { a.max(b) });
+        }
+    }
+    all
+}
+
+fn series_of(ledger: &Ledger, scenario: &Scenario, totals: &[[u64; 2]], step: u64) -> Vec<Series> {
     let starts = (0..scenario.end.as_secs() / step).map(|index| index * step);
     let traffic: Vec<(u64, Traffic)> = starts.map(|at| (at, ledger.metrics().traffic(at..at + step, None))).collect();
     let series = |title: &str, subtitle: &str, unit, measure, value: &dyn Fn(u64, &Traffic) -> Option<f32>| Series {

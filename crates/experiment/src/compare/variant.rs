@@ -10,7 +10,8 @@ use shore_broker::{
     used_topic_configs,
 };
 use shore_sim::{
-    Action, AdminAction, ClientSpec, ConsumerSpec, GroupAction, GroupProtocol, Replicas, SecurityAction, Value,
+    Action, AdminAction, ClientSpec, ClusterAction, ConsumerSpec, GroupAction, GroupProtocol, Replicas, SecurityAction,
+    Value,
 };
 
 use crate::scenario::{Scenario, SetUp, Step};
@@ -47,6 +48,10 @@ enum Target {
     TopicConfig,
     Brokers,
     BrokerConfig,
+    /// A key of `mm2.properties`.
+    MirrorMaker,
+    /// A field of `set-cluster-link`.
+    Link(&'static str),
 }
 
 /// The settings of clients and the sizes, with the values that completion offers. Those of Kafka have its names.
@@ -86,6 +91,13 @@ const SETTINGS: &[(&str, Target, &[&str])] = &[
     ("fetch.max.wait.ms", Target::Consumer("fetch-max-wait"), &[]),
     (FETCH_FROM_FOLLOWERS, Target::Consumer("rack-aware"), &["true", "false"]),
     ("isolation.level", Target::Consumer("isolation"), &["read_uncommitted", "read_committed"]),
+    ("offset.lag.max", Target::MirrorMaker, &[]),
+    ("offset.flush.interval.ms", Target::MirrorMaker, &[]),
+    ("emit.checkpoints.interval.seconds", Target::MirrorMaker, &[]),
+    ("sync.group.offsets.interval.seconds", Target::MirrorMaker, &[]),
+    ("sync.group.offsets.enabled", Target::MirrorMaker, &["true", "false"]),
+    ("cluster.link.latency.ms", Target::Link("latency"), &[]),
+    ("cluster.link.bytes.per.second", Target::Link("bandwidth"), &[]),
 ];
 
 impl Variant {
@@ -159,6 +171,11 @@ impl Assignment {
             Target::Brokers | Target::BrokerConfig if self.owner.is_some() => {
                 return Err(format!("{} applies to all brokers; remove the prefix", self.name));
             }
+            Target::MirrorMaker | Target::Link(_) if self.owner.is_some() => {
+                return Err(format!("{} applies to both directions; remove the prefix", self.name));
+            }
+            Target::MirrorMaker => return self.set_mirror_property(set_up),
+            Target::Link(field) => return self.set_link(field, set_up),
             Target::Brokers => return self.set_brokers(set_up),
             Target::BrokerConfig => return self.set_broker_config(set_up),
             _ if self.name == FETCH_FROM_FOLLOWERS && self.value == "true" => self.set_replica_selector(set_up)?,
@@ -190,6 +207,9 @@ impl Assignment {
             None if is_topic_config => Ok(Target::TopicConfig),
             None if used_broker_configs().any(|known| known == name) => Ok(Target::BrokerConfig),
             None if name == "consumers" => Err("write members for the number of consumers in a group".to_owned()),
+            None if name == "client.rack" => {
+                Err(format!("each consumer needs the name of its own zone; write {FETCH_FROM_FOLLOWERS}=true"))
+            }
             None if name == "group.instance.id" => {
                 Err("each member needs its own group.instance.id; write static.membership=true".to_owned())
             }
@@ -229,6 +249,35 @@ impl Assignment {
             set_up.brokers = brokers;
         }
         Ok(())
+    }
+
+    /// Sets a key for both directions.
+    fn set_mirror_property(&self, set_up: &mut SetUp) -> Result<(), String> {
+        let config = set_up.actions.iter_mut().find_map(|action| match action {
+            Action::Cluster(ClusterAction::StartMirrorMaker { config }) => Some(config),
+            _ => None,
+        });
+        let config = config.ok_or_else(|| self.invalid("the set-up has no MirrorMaker"))?;
+        if self.name.ends_with(".enabled") {
+            bool::parse(&self.value).map_err(|error| self.invalid(error))?;
+        } else {
+            self.value.parse::<u32>().map_err(|_| self.invalid("write a whole number"))?;
+        }
+        config.retain(|key, _| !key.ends_with(&self.name));
+        // A worker reads only the keys with the alias of its cluster.
+        let aliases = config.get("clusters").cloned().unwrap_or_default();
+        let keys = match &*self.name {
+            "offset.flush.interval.ms" => aliases.split(',').map(|it| format!("{}.{}", it.trim(), self.name)).collect(),
+            _ => vec![self.name.clone()],
+        };
+        config.extend(keys.into_iter().map(|key| (key, self.value.clone())));
+        Ok(())
+    }
+
+    fn set_link(&self, field: &str, set_up: &mut SetUp) -> Result<(), String> {
+        let is_link = |action: &&mut Action| matches!(action, Action::Cluster(ClusterAction::SetLink { .. }));
+        let link = set_up.actions.iter_mut().find(is_link);
+        self.set_field(link.ok_or_else(|| self.invalid("the set-up has no link to a second cluster"))?, field)
     }
 
     fn set_replica_selector(&self, set_up: &mut SetUp) -> Result<(), String> {
@@ -310,6 +359,9 @@ impl Assignment {
 
     /// Returns whether the action has a client to which this setting applies.
     fn change_client(&self, target: Target, action: &mut Action) -> Result<bool, String> {
+        if let Action::InCluster(_, action) = action {
+            return self.change_client(target, action);
+        }
         if let Target::Producer(field) = target {
             let (Action::Add(ClientSpec::Producer(spec)) | Action::Restart(ClientSpec::Producer(spec))) = action else {
                 return Ok(false);

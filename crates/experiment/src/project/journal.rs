@@ -17,6 +17,7 @@ use shore_history::timeline::{Input, Position, Timeline, Watcher};
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{FileName, ReadRange, StoreOp};
 use shore_sim::{Value, World};
+use shore_view::capture::clusters::failover_losses;
 use shore_view::capture::ledger;
 
 use super::DIRECTORY;
@@ -256,17 +257,20 @@ impl Journal {
     /// Updates what the list shows of the current run. This is slower than [`Self::update`], which must come first.
     pub fn describe(&mut self, world: &World, log: String) {
         let Some((run, old)) = self.current().and_then(|run| Some((run, self.state(run)?))) else { return };
-        let ledger = ledger(world);
-        let counts = ledger.records().counts(|_| true);
-        let earlier = self.origin.outcome;
-        let pause = ledger.longest_write_pause(world.now()).as_micros() as u64;
-        let outcome = RunOutcome {
-            acknowledged_then_lost: earlier.acknowledged_then_lost + counts.acknowledged_then_lost as u64,
-            sent_then_lost: earlier.sent_then_lost + (counts.sent_then_lost + counts.never_stored) as u64,
-            failed: earlier.failed + counts.failed as u64,
-            handled_twice: earlier.handled_twice + ledger.all_group_counts().map(|it| it.handled_twice).sum::<u64>(),
-            write_pause_micros: earlier.write_pause_micros.max(pause),
-        };
+        let mut outcome = self.origin.outcome;
+        for (_, own) in world.sides() {
+            let ledger = ledger(own);
+            let counts = ledger.records().counts(|_| true);
+            outcome.acknowledged_then_lost += counts.acknowledged_then_lost as u64;
+            outcome.sent_then_lost += (counts.sent_then_lost + counts.never_stored) as u64;
+            outcome.failed += counts.failed as u64;
+            outcome.handled_twice += ledger.all_group_counts().map(|it| it.handled_twice).sum::<u64>();
+            let pause = ledger.longest_write_pause(world.now()).as_micros() as u64;
+            outcome.write_pause_micros = outcome.write_pause_micros.max(pause);
+        }
+        let (never_copied, handled_in_both) = failover_losses(world);
+        outcome.acknowledged_then_lost += never_copied;
+        outcome.handled_twice += handled_in_both;
         self.write_state(run, State { outcome, ..old });
         let name = format!("{run}.txt");
         if self.read(&name).as_deref() != Some(log.as_bytes()) {

@@ -127,6 +127,11 @@ fn role_of(action: &Action, world: &World) -> Role {
         Action::Node(_, NodeAction::SetRack { .. }) | Action::RollingRestart(RestartAction::AssignRacks { .. }) => {
             Role::SetUp
         }
+        Action::InCluster(..) => {
+            let (side, action) = world.recipient(action);
+            role_of(action, world.side(side))
+        }
+        Action::Cluster(action) if action.is_fault_or_repair() => Role::Fault,
         Action::Zone(action) if action.is_fault_or_repair() => Role::Fault,
         Action::Client(_, ClientAction::SetRate { .. } | ClientAction::SetPace { .. }) => Role::Load,
         Action::Client(_, ClientAction::Vanish | ClientAction::Pause)
@@ -147,6 +152,7 @@ fn role_of(action: &Action, world: &World) -> Role {
         | Action::Client(..)
         | Action::Group(_)
         | Action::Zone(_)
+        | Action::Cluster(_)
         | Action::Connect(_) => Role::SetUp,
     }
 }

@@ -6,8 +6,8 @@ use shore_history::recording::Setup;
 use shore_history::reload::set_rack;
 use shore_sim::layout::{Layout, base_config, on_localhost};
 use shore_sim::{
-    Action, AdminAction, ClientAction, ClientSpec, ConnectAction, ConsumerSpec, GroupAction, GroupProtocol, NodeAction,
-    ProducerSpec, ScriptLine, SecurityAction, Value, World, format_script,
+    Action, AdminAction, ClientAction, ClientSpec, ClusterAction, ConnectAction, ConsumerSpec, GroupAction,
+    GroupProtocol, NodeAction, ProducerSpec, ScriptLine, SecurityAction, Value, World, format_script,
 };
 use shore_view::capture::share;
 use shore_view::message::Screen;
@@ -63,7 +63,15 @@ impl SetUp {
         Setup { seed, wall, nodes, disk_capacity: Some(DISK_BYTES), script: self.lines() }
     }
 
-    /// The simulated producers.
+    /// The names of the first and the second cluster, and the brokers of the second.
+    pub(crate) fn second_cluster(&self) -> Option<(&str, &str, i32)> {
+        self.actions.iter().find_map(|action| match action {
+            Action::Cluster(ClusterAction::Add { name, first, brokers }) => Some((&**first, &**name, *brokers)),
+            _ => None,
+        })
+    }
+
+    /// The simulated producers of the first cluster.
     pub fn producers(&self) -> impl Iterator<Item = &ProducerSpec> {
         self.actions.iter().filter_map(|action| match action {
             Action::Add(ClientSpec::Producer(spec)) => Some(spec),
@@ -117,7 +125,9 @@ impl SetUp {
 
     /// The name of each part, and a few words about it.
     pub fn describe(&self) -> Vec<(String, String)> {
-        let mut rows = vec![("Cluster".to_owned(), self.describe_cluster())];
+        let second = self.second_cluster();
+        let mut rows = vec![(second.map_or("Cluster", |(first, ..)| first).to_owned(), self.describe_cluster())];
+        rows.extend(second.map(|(_, name, brokers)| (name.to_owned(), text::count(brokers, "broker"))));
         for (name, partitions, replicas) in self.topics() {
             let mut about = format!("{}, {}", text::count(partitions, "partition"), text::count(replicas, "replica"));
             if let Some(count) = self.topic_config(name, "min.insync.replicas") {
@@ -145,6 +155,13 @@ impl SetUp {
         }
         for action in &self.actions {
             let (name, kind) = match action {
+                Action::Cluster(ClusterAction::StartMirrorMaker { config }) => {
+                    let is_enabled = |(_, value): &(&String, &String)| value.eq_ignore_ascii_case("true");
+                    let flows = config.iter().filter(is_enabled).filter_map(|(key, _)| key.strip_suffix(".enabled"));
+                    let flows: Vec<&str> = flows.filter(|flow| flow.contains("->") && !flow.contains('.')).collect();
+                    rows.push(("MirrorMaker".to_owned(), flows.join(", ").replace("->", " to ")));
+                    continue;
+                }
                 Action::Add(ClientSpec::Processor(spec)) => (&spec.name, "a processor"),
                 Action::Add(ClientSpec::Streams(spec)) => (&spec.name, "an instance of Kafka Streams"),
                 Action::Connect(ConnectAction::Put { name, .. }) => (name, "a connector"),

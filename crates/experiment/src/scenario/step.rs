@@ -5,8 +5,8 @@
 
 use shore_base::Duration;
 use shore_sim::{
-    Action, AdminAction, ClientAction, ClientSpec, GroupAction, LinkAction, LinkEnd, NodeAction, ParseActionError,
-    RestartAction, Value, World, ZoneAction,
+    Action, AdminAction, ClientAction, ClientSpec, ClusterAction, GroupAction, LinkAction, LinkEnd, NodeAction,
+    ParseActionError, RestartAction, Value, World, ZoneAction,
 };
 use shore_view::text;
 
@@ -168,6 +168,12 @@ fn describe_other_action(action: &Action) -> Option<String> {
         Action::Zone(ZoneAction::Start { zone }) => format!("Start zone {zone}"),
         Action::Zone(ZoneAction::Isolate { zone }) => format!("Isolate zone {zone}"),
         Action::Zone(ZoneAction::Reconnect { zone }) => format!("Reconnect zone {zone}"),
+        Action::Cluster(ClusterAction::FailOver { from, delay }) => {
+            format!("Fail over from {from}, in {}", span(*delay))
+        }
+        Action::Cluster(ClusterAction::Start { name }) => format!("Start {name}"),
+        Action::Cluster(ClusterAction::CutLink) => "Cut the link between the clusters".to_owned(),
+        Action::Cluster(ClusterAction::HealLink) => "Heal the link between the clusters".to_owned(),
         Action::Admin(AdminAction::CreatePartitions { topic, total }) => format!("Grow {topic} to {total} partitions"),
         _ => return None,
     })
@@ -185,6 +191,7 @@ impl Leaders {
     /// The action of a step that is due in this world.
     pub fn resolve(&mut self, step: &Step, world: &World) -> Result<Action, ExperimentError> {
         let action = step.action();
+        let world = world.side(world.recipient(&action).0);
         // The same action slows links down and restores them.
         let may_repair = is_repair(&action) || matches!(action, Action::Link(LinkAction::SetLatency { .. }));
         let mut brokers = Vec::new();
@@ -242,6 +249,11 @@ pub fn suggestions(set_up: &SetUp) -> Vec<(String, Vec<Step>)> {
     if let Some(zone) = set_up.racks().first() {
         let verbs = ["kill-zone", "start-zone", "isolate-zone", "reconnect-zone"];
         groups.push(("Zones".to_owned(), steps(verbs.map(|verb| format!("{verb} zone={zone}")).to_vec())));
+    }
+    if let Some((first, ..)) = set_up.second_cluster() {
+        let of_link = ["cut-cluster-link", "heal-cluster-link"].map(str::to_owned);
+        let of_first = [format!("fail-over from={first} delay=5s"), format!("start-cluster name={first}")];
+        groups.push(("Clusters".to_owned(), steps([of_first, of_link].concat())));
     }
     for spec in set_up.producers() {
         let burst = shore_sim::Rate::per_1000_seconds(spec.rate.in_1000_seconds() * 5);

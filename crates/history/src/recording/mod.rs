@@ -13,7 +13,7 @@ use shore_ledger::WithLedger;
 
 pub use self::format::{RecordingError, encode_inputs};
 use crate::timeline::{Input, Position, Timeline, Watcher};
-use shore_sim::{Action, Disk, DiskModel, Event, ScriptLine, StartError, World};
+use shore_sim::{Action, Disk, DiskModel, Event, ScriptLine, SecondClusterOptions, StartError, World};
 
 /// Increases whenever the same inputs give a different run. A test with the hash of a fixed run enforces that.
 pub const VERSION: u32 = 9;
@@ -49,6 +49,7 @@ impl Setup {
         let mut world = World::new(self.seed);
         world.keep_ledger();
         world.allow_speed_changes();
+        allow_second_cluster(&mut world, self.disk_capacity);
         world.set_wall(self.wall);
         for node in &self.nodes {
             let mut node = node.clone();
@@ -124,6 +125,11 @@ impl Recording {
         }
         false
     }
+}
+
+/// The second cluster gets a ledger of its own.
+pub(crate) fn allow_second_cluster(world: &mut World, disk_capacity: Option<u64>) {
+    world.allow_second_cluster(SecondClusterOptions { disk_capacity, prepare: |world| world.keep_ledger() });
 }
 
 fn empty_disk(capacity: Option<u64>) -> Disk {

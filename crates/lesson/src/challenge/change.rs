@@ -228,6 +228,7 @@ fn config_name(field: &str) -> &str {
         "max-block" => "max.block.ms",
         "max-poll-interval" => "max.poll.interval.ms",
         "max-poll-records" => "max.poll.records",
+        "rack-aware" => "client.rack",
         "protocol" => "group.protocol",
         "request-timeout" => "request.timeout.ms",
         "reset" => "auto.offset.reset",

@@ -192,6 +192,7 @@ impl Workbench {
             Action::Node(_, NodeAction::SetRack { .. }) | Action::RollingRestart(RestartAction::AssignRacks { .. }) => {
                 Err("the brokers of a challenge stay in their racks; move replicas instead".into())
             }
+            Action::Cluster(_) | Action::InCluster(..) => Err("a challenge has only one cluster".into()),
             Action::Zone(action) if !action.is_fault_or_repair() => {
                 Err("the zones of a challenge stay as they are; move replicas instead".into())
             }

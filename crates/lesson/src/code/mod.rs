@@ -19,12 +19,13 @@ use crate::Course;
 use crate::syntax::{LessonError, Section};
 
 /// The marks that a lesson can use. Those with the name of a config make the program state it, even at its default.
-pub const MARKS: [&str; 29] = [
+pub const MARKS: [&str; 30] = [
     "acks",
     "auto.offset.reset",
     "batch.size",
     "bootstrap.servers",
     "buffer.memory",
+    "client.rack",
     "close",
     "commit",
     "compression.type",

@@ -17,6 +17,8 @@ const SENDING_SECONDS: u64 = 600;
 const IDLE_RECORDS: u64 = 10;
 /// With a shorter session, the default of three seconds between heartbeats is too long.
 const SHORT_SESSION: Duration = Duration::from_secs(6);
+/// The settings of a consumer do not name its zone. See [`Values::set_zone`].
+const PLACEHOLDER_ZONE: &str = "my-zone";
 
 /// The values that fill a template.
 #[derive(Clone, Debug, PartialEq)]
@@ -64,6 +66,13 @@ impl Values {
     pub fn state(&mut self, config: &str) {
         for entry in self.entries.iter_mut().filter(|entry| entry.name == config) {
             entry.is_stated = true;
+        }
+    }
+
+    /// Names the zone of a consumer that has a `client.rack`.
+    pub fn set_zone(&mut self, zone: &str) {
+        if let Some(entry) = self.entries.iter_mut().find(|entry| entry.name == "client.rack") {
+            entry.text = escape(zone);
         }
     }
 
@@ -139,6 +148,7 @@ impl Values {
         values.add_config("group.protocol", spec.protocol.to_string(), default.protocol.to_string());
         values.add_config("isolation.level", spec.isolation.text(), default.isolation.text());
         values.add_optional("group.instance.id", spec.instance_id.as_deref());
+        values.add_optional("client.rack", spec.is_rack_aware.then_some(PLACEHOLDER_ZONE));
         values.add_number("fetch.min.bytes", spec.fetch_min_bytes, default.fetch_min_bytes);
         values.add_time("max.poll.interval.ms", spec.max_poll_interval, default.max_poll_interval);
         if spec.protocol == GroupProtocol::Consumer {

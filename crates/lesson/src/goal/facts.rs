@@ -10,10 +10,11 @@ use shore_log::BatchHeader;
 use shore_sim::Action;
 use shore_sim::snapshot::{ActorSnapshot, ActorState, BufferSnapshot, NodeState};
 use shore_tools::shell::LineKind;
+use shore_view::message::MirroredGroup;
 use shore_wire::error::ErrorCode;
 
 use super::state::{Record, matches};
-use super::{ClusterState, Query, Value, connect, delivery, schemas, security, streams};
+use super::{ClusterState, Query, Value, clusters, connect, delivery, schemas, security, streams};
 
 /// Something that can be measured, such as the number of records in a topic.
 pub struct Fact {
@@ -312,11 +313,12 @@ pub const FACTS: &[Fact] = &[
     Fact {
         name: "crossing",
         argument: Argument::Other,
-        options: &[],
-        doc: "`crossing(consuming)`: the kB per second between zones in the last 10 s; also for `producing`, `replication` or all",
+        options: &["seconds"],
+        doc: "`crossing(consuming, seconds=10)`: the kB per second between zones lately; also for `producing`, `replication` or `all`",
         evaluate: |cluster, query| {
             let purpose = Purpose::ALL.into_iter().find(|it| it.label().eq_ignore_ascii_case(&query.argument));
-            let bytes_per_second = recent_traffic(cluster, None).zone_bytes(purpose) / RECENT_SECONDS;
+            let seconds = query.option("seconds").and_then(|it| it.parse().ok()).unwrap_or(RECENT_SECONDS).max(1);
+            let bytes_per_second = last_traffic(cluster, None, seconds).zone_bytes(purpose) / seconds;
             Value::count((bytes_per_second + 500) / 1_000)
         },
     },
@@ -341,6 +343,36 @@ pub const FACTS: &[Fact] = &[
             let zones = cluster.world.zone_snapshots();
             Value::count(zones.iter().filter(|zone| zone.is_isolated && *zone.name == *query.argument).count())
         },
+    },
+    Fact {
+        name: "uncopied",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`uncopied(t)`: the records that MirrorMaker has yet to copy to the other cluster, or `none`. With two clusters, each fact takes `cluster=NAME`",
+        evaluate: clusters::uncopied,
+    },
+    Fact {
+        name: "repeats",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`repeats(g)`: the records that a failover makes a group handle again: a forecast before it, and the count after it",
+        evaluate: |cluster, query| clusters::of_group(cluster, query, MirroredGroup::repeated),
+    },
+    Fact {
+        name: "mirror",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`mirror(offset.lag.max)`: a value of the `mm2.properties` with which MirrorMaker runs, or `none`",
+        evaluate: |cluster, query| {
+            Value::parse(cluster.world.mirror_properties().and_then(|mut all| all.remove(&query.argument)))
+        },
+    },
+    Fact {
+        name: "link",
+        argument: Argument::Other,
+        options: &[],
+        doc: "`link()`: the link between the clusters: `up`, `cut` or `none`",
+        evaluate: clusters::link,
     },
     Fact {
         name: "acknowledged",
@@ -1113,14 +1145,18 @@ fn filtered<'a>(cluster: &ClusterState<'a>, query: &Query) -> Vec<Record<'a>> {
     records.take(if has("first") { 1 } else { usize::MAX }).collect()
 }
 
-/// The sum over a topic (`orders`), the value of one partition (`orders-0`), or the minimum of all (`orders-*`).
 const RECENT_SECONDS: u64 = 10;
 
 fn recent_traffic(cluster: &ClusterState, topic: Option<&str>) -> Traffic {
-    let second = cluster.world.now().as_micros() / 1_000_000;
-    cluster.ledger.metrics().traffic(second.saturating_sub(RECENT_SECONDS)..second, topic)
+    last_traffic(cluster, topic, RECENT_SECONDS)
 }
 
+fn last_traffic(cluster: &ClusterState, topic: Option<&str>, seconds: u64) -> Traffic {
+    let second = cluster.world.now().as_micros() / 1_000_000;
+    cluster.ledger.metrics().traffic(second.saturating_sub(seconds)..second, topic)
+}
+
+/// The sum over a topic (`orders`), the value of one partition (`orders-0`), or the minimum of all (`orders-*`).
 fn of_logs(cluster: &ClusterState, query: &Query, number: impl Fn(&LogView) -> i64) -> Value {
     let numbers = cluster.partitions(&query.argument).into_iter().map(|it| cluster.log(it).map_or(0, &number));
     Value::count(if query.argument.ends_with("-*") { numbers.min().unwrap_or_default() } else { numbers.sum() })

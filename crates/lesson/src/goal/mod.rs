@@ -7,6 +7,7 @@
 //! ```
 //! A comma means "and, at the same time". [`FACTS`] lists what a goal can compare.
 
+mod clusters;
 mod connect;
 mod delivery;
 mod facts;
@@ -28,6 +29,9 @@ pub use self::facts::{FACTS, Fact, fact_docs};
 pub(crate) use self::history::History;
 pub(crate) use self::parse::{SyntaxError, parse_goals, parse_query};
 pub(crate) use self::state::ClusterState;
+
+/// The option with which any fact names one of two clusters.
+const IN_CLUSTER: &str = "cluster";
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Goal {
@@ -157,7 +161,10 @@ impl Goal {
 
 impl Query {
     pub fn evaluate(&self, cluster: &ClusterState) -> Value {
-        (self.fact.evaluate)(cluster, self)
+        match self.option(IN_CLUSTER).and_then(|name| cluster.world.find_cluster(name).ok()) {
+            Some(side) => (self.fact.evaluate)(&ClusterState::new(cluster.world.side(side), cluster.history), self),
+            None => (self.fact.evaluate)(cluster, self),
+        }
     }
 
     fn option(&self, name: &str) -> Option<&str> {

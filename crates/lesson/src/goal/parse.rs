@@ -136,7 +136,7 @@ impl<'a> Parser<'a> {
             let (option, value) = token.split_once('=').unwrap_or((token, ""));
             if argument.is_empty() && options.is_empty() && !token.contains('=') {
                 argument = token.to_owned();
-            } else if fact.options.contains(&option) {
+            } else if fact.options.contains(&option) || option == super::IN_CLUSTER {
                 options.push((option.to_owned(), value.to_owned()));
             } else {
                 self.position = start;

@@ -136,6 +136,9 @@ impl<'a> ClusterState<'a> {
 
     /// Fails if the argument of a query names nothing in this cluster.
     pub(crate) fn check_argument(&self, query: &Query) -> Result<(), String> {
+        if let Some(name) = query.option(super::IN_CLUSTER) {
+            return self.world.find_cluster(name).map(drop).map_err(String::from);
+        }
         let topics = || self.views().iter().flat_map(|view| &view.topics).map(|topic| topic.name.to_string());
         let groups = || self.groups().map(|group| group.group.to_string());
         let clients = || self.actors.iter().map(|actor| actor.name.clone());

@@ -162,6 +162,7 @@ impl Monitor {
             Action::Client(_, ClientAction::SetRate { .. } | ClientAction::SetPace { .. }) => {
                 Err("an operator cannot change how many records an application sends or handles".into())
             }
+            Action::Cluster(_) | Action::InCluster(..) => Err("an incident has only one cluster".into()),
             Action::Group(_) => Err("in an incident, change each consumer by itself".into()),
             Action::Add(new) | Action::Restart(new) => self.permit_client(new).map_err(NotPermitted),
             _ => Ok(()),

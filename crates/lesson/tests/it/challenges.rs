@@ -136,7 +136,13 @@ fn other_solutions_than_the_reference_pass() {
             "lose-a-rack",
             "reassign topic=orders partition=0 replicas=1,3
              alter-configs topic=orders config.min.insync.replicas=1
-             restart-producer name=shop topic=orders rate=4 generator=goods keys=12",
+             restart-producer name=shop topic=orders rate=4 generator=goods keys=12 size=5000",
+        ),
+        (
+            "lose-a-rack",
+            "reassign topic=orders partition=0 replicas=1,3,5
+             reassign topic=orders partition=1 replicas=4,6,2
+             restart-producer name=shop topic=orders rate=4 generator=goods keys=12 size=5000 compression=gzip",
         ),
     ] {
         let challenge = challenge_named(name);

@@ -364,6 +364,8 @@ fn prose(entry: &Entry) -> String {
 /// Checks the code spans that look like configs, such as `linger.ms=5`.
 fn check_config_names(text: &str) -> Result<(), String> {
     let names = text.split('`').skip(1).step_by(2).filter_map(|code| code.split('=').next());
+    // MirrorMaker puts the name of a cluster in front of topics and of the configs of its clients.
+    let names = names.map(|name| name.trim_start_matches("east.").trim_start_matches("consumer."));
     let is_config = |name: &&str| {
         name.contains('.')
             && name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'.')

@@ -271,9 +271,11 @@ impl GroupProgress {
     }
 
     fn sample_lag(&mut self, now: Instant, lag: i64) {
-        if self.lags.back().is_none_or(|last| !is_recent(last.at, Duration::from_secs(1), now)) {
-            self.lags.push_back(LagSample { at: now, lag, committed_records: self.committed_records });
+        // A request for the advice checks between two samples. The window must not shrink then.
+        if self.lags.back().is_some_and(|last| is_recent(last.at, Duration::from_secs(1), now)) {
+            return;
         }
+        self.lags.push_back(LagSample { at: now, lag, committed_records: self.committed_records });
         while self.lags.get(1).is_some_and(|second| !is_recent(second.at, LAG_PERIOD * LAG_PERIODS, now)) {
             self.lags.pop_front();
         }
@@ -292,7 +294,10 @@ impl GroupProgress {
             self.lags.iter().filter(|it| (start..start + LAG_PERIOD).contains(&it.at)).map(|it| it.lag).min()
         };
         let rate = |records: i64| text::records_per_second(records as f64 / duration.as_secs_f64());
-        (1..LAG_PERIODS).all(|period| lowest(period) > lowest(period - 1)).then(|| Symptom {
+        let rises_in_each_period = (1..LAG_PERIODS).all(|period| lowest(period) > lowest(period - 1));
+        // With rare commits, `growth` can be the records since the last one, and the lows can rise by chance.
+        let rise_of_lows = lowest(LAG_PERIODS - 1)? - lowest(0)?;
+        (rises_in_each_period && rise_of_lows >= MIN_LAG_GROWTH / 2).then(|| Symptom {
             subject: group.to_owned(),
             group: Some(group),
             title: format!("The lag of {} keeps growing", shown(group)),

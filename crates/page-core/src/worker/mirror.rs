@@ -9,7 +9,7 @@ use shore_history::reload::Kept;
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{FileEntry, FileName, ReadRange, StoreCall, StoreError, StoreOp, StoreReply, Token};
 use shore_sim::World;
-use shore_sim::saved::{SHARED_FILES_FILE, STORES_FILE};
+use shore_sim::saved::{FILES, SHARED_FILES_FILE, STORES_FILE};
 use shore_view::message::decode;
 use shore_web::store::{CLUSTER_ID, Notes, Store, application_changes};
 
@@ -17,6 +17,8 @@ use super::start::wall_time_now;
 
 /// The file of the journal with the actions that set the racks and the faults.
 const ACTIONS_FILE: &str = "actions";
+/// Has the files of a second cluster, under the names that those of the first have at the top, and its actions.
+pub const SECOND_DIRECTORY: &str = "second-cluster";
 /// Earlier versions of the page kept these as notes: the actions, the wall clock, and two files.
 const FORMER_ACTIONS: &str = "clients";
 const FORMER_WALL_CLOCK: &str = "wall clock";
@@ -73,6 +75,7 @@ impl Mirror {
         }
         kept.actions = String::from_utf8_lossy(&actions).into_owned();
         kept.applications = store.read_applications().await?;
+        kept.second = read_second_cluster(&store).await?.map(Box::new);
         let stored = Content { kept, journal, cluster_id: Some(store.cluster_id()) };
         Ok(Self { store, stored, resumed_wall })
     }
@@ -100,14 +103,8 @@ impl Mirror {
         // Only a copy of a cluster in memory is ever reloaded.
         let is_reloadable = urgency == Urgency::Copy || !self.store.is_in_memory();
         let kept = if is_reloadable { Kept::of(world) } else { Kept::without_pending_work(world) };
-        // The visitor may have rewound to before a broker was added, or have begun another run.
-        let absent = stored.disks.keys().filter(|node| !kept.disks.contains_key(node));
-        let mut ops: Vec<_> =
-            absent.map(|node| StoreOp::DeleteDirectory { directory: node_directory(*node) }).collect();
-        for (node, files) in &kept.disks {
-            ops.extend(files.changes_since(&stored.disks.get(node).cloned().unwrap_or_default()));
-        }
-        ops.extend(application_changes(&kept.applications, &stored.applications));
+        let mut ops = cluster_changes(&kept, stored);
+        ops.extend(second_cluster_changes(kept.second.as_deref(), stored.second.as_deref()));
         if journal.read(ACTIONS_FILE).as_deref() != Some(kept.actions.as_bytes()) {
             journal.write(ACTIONS_FILE, kept.actions.clone());
         }
@@ -142,6 +139,50 @@ pub enum Urgency {
     Copy,
 }
 
+/// The changes of one cluster's disks and applications.
+fn cluster_changes(kept: &Kept, stored: &Kept) -> Vec<StoreOp> {
+    // The visitor may have rewound to before a broker was added, or have begun another run.
+    let absent = stored.disks.keys().filter(|node| !kept.disks.contains_key(node));
+    let mut ops: Vec<_> = absent.map(|node| StoreOp::DeleteDirectory { directory: node_directory(*node) }).collect();
+    for (node, files) in &kept.disks {
+        ops.extend(files.changes_since(&stored.disks.get(node).cloned().unwrap_or_default()));
+    }
+    ops.extend(application_changes(&kept.applications, &stored.applications));
+    ops
+}
+
+fn second_cluster_changes(kept: Option<&Kept>, stored: Option<&Kept>) -> Vec<StoreOp> {
+    let directory = FileName::from(SECOND_DIRECTORY);
+    let Some(kept) = kept else { return Vec::from_iter(stored.map(|_| StoreOp::DeleteDirectory { directory })) };
+    let mut ops = cluster_changes(kept, stored.unwrap_or(&Kept::default()));
+    if stored.is_none_or(|stored| stored.actions != kept.actions) {
+        ops.push(StoreOp::Replace { file: ACTIONS_FILE.into(), bytes: kept.actions.clone().into() });
+    }
+    ops.into_iter().map(|op| op.within(&directory)).collect()
+}
+
+async fn read_second_cluster(store: &Store) -> Result<Option<Kept>, StoreError> {
+    let files = read_directories(store, [SECOND_DIRECTORY.into()].into_iter()).await?.remove(0);
+    let mut kept = None::<Kept>;
+    for FileEntry { file, len } in files.files() {
+        let kept = kept.get_or_insert_default();
+        let name = &file.as_str()[SECOND_DIRECTORY.len() + 1..];
+        let bytes = files.read(&ReadRange { file: file.clone(), position: 0, len })?;
+        let node = name.split_once('/').and_then(|(node, _)| node.strip_prefix('n')?.parse().ok());
+        match node {
+            Some(id) => {
+                kept.disks.entry(NodeId(id)).or_default().apply(StoreOp::Replace { file: name.into(), bytes })?
+            }
+            None if name == ACTIONS_FILE => kept.actions = String::from_utf8_lossy(&bytes).into_owned(),
+            None if FILES.contains(&name) => {
+                kept.applications.read_file(name, &bytes).map_err(|error| StoreError::Failed(error.into()))?;
+            }
+            None => {}
+        }
+    }
+    Ok(kept)
+}
+
 async fn read_directories(
     store: &Store,
     directories: impl Iterator<Item = FileName>,
@@ -166,13 +207,17 @@ async fn read_directories(
 impl Content {
     /// Only the records of users' topics count. Otherwise the controllers could not store the deletion of a topic.
     fn grows_beyond_limit(&self, before: &Self) -> bool {
-        let is_large = self.kept.disks.values().map(MemoryStore::size_bytes).sum::<u64>() > MAX_RECORD_BYTES;
+        let is_large = self.disks().map(MemoryStore::size_bytes).sum::<u64>() > MAX_RECORD_BYTES;
         is_large && self.record_bytes() > MAX_RECORD_BYTES.max(before.record_bytes())
+    }
+
+    fn disks(&self) -> impl Iterator<Item = &MemoryStore> {
+        self.kept.disks.values().chain(self.kept.second.iter().flat_map(|second| second.disks.values()))
     }
 
     fn record_bytes(&self) -> u64 {
         let has_records = |path: &str| path.ends_with(".log") && !path.split('/').any(is_internal_partition);
-        let files = self.kept.disks.values().flat_map(MemoryStore::files);
+        let files = self.disks().flat_map(MemoryStore::files);
         files.filter(|entry| has_records(entry.file.as_str())).map(|entry| entry.len).sum()
     }
 }

@@ -126,6 +126,7 @@ impl Worker {
             (ToWorker::RequestFrame, Some(cluster)) => cluster.request_frame(),
             (ToWorker::ShowInternal(shown), Some(cluster)) => cluster.show_internal(shown),
             (ToWorker::ShowNodeRequests(shown), Some(cluster)) => cluster.show_node_requests(shown),
+            (ToWorker::ShowCluster(side), Some(cluster)) => cluster.show_side(side),
             (ToWorker::OpenRun { recording, shown_micros }, Some(shown)) => {
                 spawn_local(self.clone().open_run(shown, recording, shown_micros));
             }
@@ -147,6 +148,7 @@ impl Worker {
                 ToWorker::RequestFrame
                 | ToWorker::ShowInternal(_)
                 | ToWorker::ShowNodeRequests(_)
+                | ToWorker::ShowCluster(_)
                 | ToWorker::OpenRun { .. }
                 | ToWorker::CloseRun
                 | ToWorker::RevealFaults

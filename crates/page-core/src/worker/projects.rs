@@ -13,6 +13,7 @@ use shore_web::browser::entropy;
 use shore_web::store::{CLUSTER_ID, IndexedStore, Store};
 
 use super::cluster::{COMPARISON_FILE, Cluster};
+use super::mirror::SECOND_DIRECTORY;
 use super::{port, start};
 
 /// The native broker reads the cluster id from this file.
@@ -99,10 +100,10 @@ pub async fn save_file(source: Source, name: String, editor: EditorEntries) -> R
     Ok(())
 }
 
-/// Unpacked, the archive is a directory for `shore serve --data`.
+/// Unpacked, the archive is a directory for `shore serve --data`, which runs only the first cluster.
 pub async fn export(source: Source) -> Result<(), String> {
     let ProjectFile { cluster_id, mut files, .. } = source.read().await?;
-    files.retain(|path, _| !path.starts_with(&format!("{DIRECTORY}/")));
+    files.retain(|path, _| ![DIRECTORY, SECOND_DIRECTORY].iter().any(|it| path.starts_with(&format!("{it}/"))));
     files.extend(cluster_id.map(|id| (CLUSTER_ID_FILE.to_owned(), format!("{id}\n").into())));
     let bytes = shore_web::archive::pack(files.iter().map(|(path, bytes)| (path.as_str(), &bytes[..])));
     port::post(&FromWorker::Exported { name: format!("{STORE}.tar").into(), bytes });

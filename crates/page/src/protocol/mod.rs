@@ -11,7 +11,7 @@ use std::rc::Rc;
 use serde::{Deserialize, Serialize};
 use shore_lesson::incident::{IncidentReport, IncidentText};
 use shore_lesson::{LessonText, ProgressReport};
-use shore_sim::Action;
+use shore_sim::{Action, Side};
 use shore_view::message::{Delta, Details, ErrorText, FromCluster, Query, StreamsCommand, ToBroker};
 
 pub use self::challenge::{ChallengeUpdate, Solution, TestUpdate};
@@ -34,6 +34,8 @@ pub enum ToWorker {
     ShowInternal(bool),
     /// The page lists the requests between nodes, or hides them. At first they are hidden.
     ShowNodeRequests(bool),
+    /// Chooses one of two clusters for the screen, the queries and the actions. At first it is the first.
+    ShowCluster(Side),
     /// The learner has named the cause of an incident, so the screen may show the faults.
     RevealFaults,
     /// The visitor has left the cluster for a lesson. Its clock stops.

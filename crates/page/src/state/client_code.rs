@@ -41,9 +41,13 @@ impl App {
     pub fn shown_client(&self, name: &str) -> Option<ShownClient> {
         let client = self.screen.client(name)?;
         let sends_own_records = matches!(&*client, ClientSpec::Producer(spec) if spec.topic.is_empty());
-        let shown = self.describe(&client).filter(|_| !sends_own_records)?;
+        let mut shown = self.describe(&client).filter(|_| !sends_own_records)?;
         let is_shown = |member: &Rc<Member>| member.actor.as_deref() == Some(name);
         let group = self.screen.groups.iter().find(|group| group.members.iter().any(is_shown));
+        let member = group.and_then(|group| group.members.iter().find(|member| is_shown(member)));
+        if let Some(zone) = member.and_then(|member| member.zone.as_ref()) {
+            shown.values.set_zone(zone);
+        }
         let others = group.iter().flat_map(|group| &group.members).filter(|member| !is_shown(member));
         let peers = others.filter(|member| is_running_simulation(member)).filter_map(|member| member.actor.clone());
         Some(ShownClient { name: Some(name.into()), peers: peers.collect(), ..shown })

@@ -113,7 +113,7 @@ impl EventCategory {
                 _,
             ) => Self::Faults,
             (EventType::RecordsLost { .. } | EventType::Truncated, _) => Self::DataLoss,
-            (_, Subject::Node(..) | Subject::Zone(..) | Subject::Page) => Self::Brokers,
+            (_, Subject::Node(..) | Subject::Zone(..) | Subject::Cluster(_) | Subject::Page) => Self::Brokers,
             (_, Subject::Topic(_) | Subject::Partition(..)) => Self::Partitions,
             (_, Subject::Client(_) | Subject::Group(_) | Subject::Transaction(_)) => Self::Groups,
         }

@@ -247,6 +247,7 @@ impl App {
         let drawer = &lesson.drawers[index];
         self.selection = None;
         self.hides_figure = false;
+        self.shows_one_cluster = false;
         let flow = Rc::make_mut(&mut self.flow);
         flow.update(FlowMsg::Trace(None));
         flow.update(match &lesson.figures[index] {

@@ -14,6 +14,7 @@ mod flow;
 mod incident;
 pub mod layout;
 mod learner;
+pub mod mirror_form;
 mod record_list;
 pub mod record_tools;
 pub mod request_faults;
@@ -135,6 +136,8 @@ pub struct App {
     pub shows_address: bool,
     /// Whether the visitor has chosen the overview of a running broker, or another view. `None` before any choice.
     pub wants_overview: Option<bool>,
+    /// The visitor has left the overview of two clusters for the views of one.
+    pub shows_one_cluster: bool,
     /// The page of a running broker asks for no updates.
     pub is_frozen: bool,
     /// The last crash of the worker, until it is dismissed.
@@ -251,6 +254,7 @@ pub enum Msg {
     ShowTime(u64),
     ShowAddress(bool),
     ShowOverview,
+    ShowBothClusters(bool),
     Freeze(bool),
     ShowInternal(bool),
     SetFormats(Rc<str>, Formats),
@@ -346,6 +350,7 @@ impl App {
             Msg::ShowTime(micros) => next.show_time(micros),
             Msg::ShowAddress(shown) => next.shows_address = shown,
             Msg::ShowOverview => next.wants_overview = Some(true),
+            Msg::ShowBothClusters(shown) => next.show_both_clusters(shown),
             Msg::Freeze(is_frozen) => next.is_frozen = is_frozen,
             Msg::ShowInternal(shown) => next.show_internal = shown,
             Msg::SetFormats(topic, formats) => Rc::make_mut(&mut next.formats).set(topic, formats),
@@ -417,6 +422,18 @@ impl App {
     pub fn shows_overview(&self) -> bool {
         let own_topics = self.screen.topics.iter().filter(|topic| !topic.name.starts_with('_'));
         self.screen.live.is_some() && self.wants_overview.unwrap_or(own_topics.count() > 1)
+    }
+
+    /// Whether the overview of two clusters takes the place of the stage.
+    pub fn shows_both_clusters(&self) -> bool {
+        self.screen.clusters.is_some() && !self.shows_one_cluster && !self.shows_comparison()
+    }
+
+    fn show_both_clusters(&mut self, shown: bool) {
+        self.shows_one_cluster = !shown;
+        if self.shows_comparison() {
+            Rc::make_mut(&mut self.compare).is_shown = false;
+        }
     }
 
     /// Whether the cluster is the one in the browser's storage.
@@ -526,7 +543,10 @@ impl App {
                 for event in std::mem::take(&mut delta.events) {
                     self.add_event(event);
                 }
+                let had_clusters = self.screen.clusters.is_some();
                 self.screen.apply(*delta);
+                // The overview needs the height.
+                self.is_drawer_closed |= !had_clusters && self.shows_both_clusters();
                 if self.wants_overview.is_none() && self.shows_overview() {
                     self.wants_overview = Some(true);
                     // The overview lists the findings, and needs the height.

@@ -162,6 +162,7 @@ impl Host for Sandbox {
             world: self.timeline.world(),
             last_world: self.timeline.last_world(),
             observer: self.timeline.watcher(),
+            side: Default::default(),
             recovered: &mut self.recovered,
             record: &|| None,
         };

@@ -215,7 +215,8 @@ impl World {
         }
         let redeployed = self.catalogue::<Applications>().into_iter().flat_map(|it| &it.redeployed);
         actions.extend(redeployed.cloned().map(Action::add));
-        actions.extend(self.clients_awaiting_zone().iter().cloned().map(Action::Add));
+        let waiting = self.clients_awaiting_zone().iter().chain(self.clients_awaiting_failover());
+        actions.extend(waiting.cloned().map(Action::Add));
         actions
     }
 }

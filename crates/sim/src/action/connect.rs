@@ -1,7 +1,8 @@
 //! Actions on connectors and on the systems that they connect.
 
-use shore_app::ActionId;
 use shore_app::external::{HOME, SharedFiles};
+use shore_app::{ActionId, Host};
+use shore_connect::mirror::Policy;
 use shore_connect::{Config, Connector, ConnectorView, Settings, System, Worker, put_config_request, request};
 use shore_engine::action::ActionError;
 use shore_engine::{Engine, actions};
@@ -46,17 +47,20 @@ impl World {
         ConnectorView::all(&self.workers().collect::<Vec<_>>(), self.external())
     }
 
-    /// Whether workers keep their state in this topic, or would by default.
+    /// Whether workers or MirrorMaker keep their state in this topic, or would by default.
     pub fn is_connect_storage(&self, topic: &str) -> bool {
         ["connect-configs", "connect-offsets", "connect-status"].contains(&topic)
             || self.workers().any(|worker| worker.is_storage_topic(topic))
+            || (self.host().other_cluster().is_some() && Policy::is_bookkeeping(topic))
     }
 
     /// The actions that give another cluster the same connectors, and the tables and files that they read.
     pub fn connect_actions(&self) -> Vec<Action> {
         let text = self.external().stores.database.dump();
         let mut actions = Vec::from_iter((!text.is_empty()).then_some(ConnectAction::Sql { text }));
-        let connectors = self.connectors();
+        // A worker of MirrorMaker creates its own connectors.
+        let ordinary: Vec<&Worker> = self.workers().filter(|worker| worker.settings.flow.is_none()).collect();
+        let connectors = ConnectorView::all(&ordinary, self.external());
         let sources = connectors.iter().filter(|connector| connector.is_source);
         for (file, content) in &self.external().files.by_path {
             if !content.is_empty() && sources.clone().any(|source| source.systems.contains(&System::File(file.clone())))
@@ -95,14 +99,15 @@ impl ConnectAction {
             Self::Restart { name } => (name, request("POST", name, "/restart?includeTasks=true"), "restarts"),
             Self::Delete { name } => (name, request("DELETE", name, ""), "is deleted"),
         };
-        let worker = workers(engine).min_by_key(|worker| (worker.is_stopping(), !worker.has_connector(name)));
+        let rank = |it: &&Worker| (it.is_stopping(), !it.has_connector(name), it.settings.flow.is_some());
+        let worker = workers(engine).min_by_key(rank);
         request.address_to(worker.ok_or("no worker of Kafka Connect is running; add one")?.address());
         Ok(Some(send_http(engine, request, format!("connector {name} {outcome}"))))
     }
 }
 
 fn ensure_worker(engine: &mut Engine) -> Result<(), ActionError> {
-    if workers(engine).any(|worker| !worker.is_stopping()) {
+    if workers(engine).any(|worker| !worker.is_stopping() && worker.settings.flow.is_none()) {
         return Ok(());
     }
     add_client(engine, Settings::default().into(), None)

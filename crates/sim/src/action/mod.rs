@@ -5,7 +5,9 @@
 
 mod admin;
 mod client;
+mod cluster;
 mod connect;
+mod failover;
 mod group;
 mod record;
 mod record_lines;
@@ -29,12 +31,15 @@ use shore_engine::action::{ActionError, ClockAction, FaultAction, LinkAction, No
 use shore_engine::{AnyAction, Engine};
 
 use crate::apps::ClientSpec;
-use crate::world::World;
+use crate::world::{Side, World};
 
 pub use admin::{AdminAction, Replicas};
 pub use client::ClientAction;
 pub(crate) use client::Launch;
+pub use cluster::ClusterAction;
+pub(crate) use cluster::ONLY_ON_PAGE;
 pub use connect::ConnectAction;
+pub use failover::{Failover, GroupOffsets};
 pub use group::GroupAction;
 pub use record::RecordSpec;
 pub use record_lines::{RecordLine, RecordsAction};
@@ -59,6 +64,9 @@ pub enum Action {
     /// Changes the simulated network.
     Link(LinkAction),
     Zone(ZoneAction),
+    Cluster(ClusterAction),
+    /// Another action, with the field `cluster`.
+    InCluster(String, Box<Self>),
     /// Adds a rule that makes requests fail.
     Rule(Rule),
     Fault(FaultAction),
@@ -107,7 +115,18 @@ impl Action {
         Ok(action)
     }
 
+    /// False for the actions on the clock and on both clusters, and for those that name their cluster already.
+    pub fn applies_to_one_cluster(&self) -> bool {
+        !matches!(self, Self::Clock(_) | Self::Cluster(_) | Self::InCluster(..))
+    }
+
     fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
+        if fields.contains("cluster") {
+            return Ok(Self::InCluster(fields.require("cluster")?, Box::new(Self::read(fields)?)));
+        }
+        if let Some(action) = ClusterAction::read(fields)? {
+            return Ok(Self::Cluster(action));
+        }
         if let Some(action) = AdminAction::read(fields)? {
             return Ok(Self::Admin(action));
         }
@@ -176,6 +195,7 @@ impl Action {
             (RestartAction::VERBS, RestartAction::DOCS),
             (LinkAction::VERBS, LinkAction::DOCS),
             (ZoneAction::VERBS, ZoneAction::DOCS),
+            (ClusterAction::VERBS, ClusterAction::DOCS),
             (Rule::VERBS, Rule::DOCS),
             (FaultAction::VERBS, FaultAction::DOCS),
             (ClientSpec::VERBS, ClientSpec::DOCS),
@@ -222,6 +242,8 @@ impl Action {
             Self::RollingRestart(action) => action.write(Line::new(action.verb())),
             Self::Link(action) => action.write(Line::new(action.verb())),
             Self::Zone(action) => action.write(Line::new(action.verb())),
+            Self::Cluster(action) => action.write(Line::new(action.verb())),
+            Self::InCluster(name, action) => action.to_line().field("cluster", name),
             Self::Rule(rule) => rule.write(Line::new(rule.verb())),
             Self::Fault(action) => action.write(Line::new(action.verb())),
             Self::Add(client) => client.write(Line::new(client.verb())),
@@ -240,7 +262,11 @@ impl Action {
 impl World {
     /// Carries out an action. Returns an id if the outcome is reported later, in [`crate::ActorEvent::Done`].
     pub fn act(&mut self, action: Action) -> Result<Option<ActionId>, ActionError> {
-        action.act(self)
+        match action {
+            Action::Cluster(action) => self.act_on_clusters(action).map(|()| None),
+            Action::InCluster(name, action) => self.act_in_cluster(name, *action),
+            action => self.with_side(Side::First, |world| action.act(world)),
+        }
     }
 
     /// Schedules an action.
@@ -297,6 +323,8 @@ impl Action {
             Self::RollingRestart(action) => engine.act_on_restarts(action)?,
             Self::Link(action) => engine.act_on_link(action)?,
             Self::Zone(action) => action.perform(engine)?,
+            // Only a world can carry these out, and other hosts track or schedule their actions in its engine.
+            Self::Cluster(_) | Self::InCluster(..) => return Err(ONLY_ON_PAGE.into()),
             Self::Rule(rule) => engine.add_rule(rule)?,
             Self::Fault(action) => engine.act_on_faults(action)?,
             Self::Add(client) => client::add_client(engine, client, None)?,

@@ -60,6 +60,8 @@ impl Action {
             | Self::RollingRestart(_)
             | Self::Link(_)
             | Self::Zone(_)
+            | Self::Cluster(_)
+            | Self::InCluster(..)
             | Self::Rule(_)
             | Self::Fault(_)
             | Self::Client(..)

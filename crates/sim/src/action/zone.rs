@@ -72,7 +72,7 @@ fn kill_clients_of_down_zones(engine: &mut Engine) -> Result<(), ActionError> {
 }
 
 /// The settings with which a client continues.
-fn next_settings(actor: &Actor) -> Option<ClientSpec> {
+pub(super) fn next_settings(actor: &Actor) -> Option<ClientSpec> {
     if actor.is_stopping() {
         return ClientSpec::of_successor(actor);
     }

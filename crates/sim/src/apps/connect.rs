@@ -3,6 +3,7 @@
 use shore_app::LocalFiles;
 use shore_base::Instant;
 use shore_client::ClientConfig;
+use shore_connect::mirror::Flow;
 use shore_connect::{Settings, Worker};
 use shore_engine::action::syntax::{Fields, Line, ParseActionError};
 
@@ -12,7 +13,8 @@ impl AppSpec for Settings {
     type App = Worker;
 
     const DOC: &'static str = "Starts a distributed worker of Kafka Connect. Its REST API is at `NAME:8083`, and that of \
-        the oldest worker also at `localhost:8083`. Without configs, it gets those of the previous worker.";
+        the oldest worker also at `localhost:8083`. Without configs, it gets those of the previous worker. \
+        `start-mirror-maker` adds workers with a `flow`.";
     const EXAMPLES: &'static [&'static str] = &[
         "add-connect-worker name=worker-1 config.offset.flush.interval.ms=1000",
         "restart-connect-worker name=worker-1 config.group.id=other",
@@ -43,10 +45,15 @@ impl AppSpec for Settings {
     }
 
     fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
-        Ok(Self { name: read_name(fields)?, configs: fields.require("config")?, standalone: None })
+        let name = read_name(fields)?;
+        let parse_flow = |text: String| Flow::parse(&text).ok_or("write flow=SOURCE->TARGET".to_owned());
+        let flow = fields.get("flow")?.map(parse_flow).transpose().map_err(|reason| fields.error(reason))?;
+        Ok(Self { name, configs: fields.require("config")?, standalone: None, flow })
     }
 
     fn write(&self, line: Line) -> Line {
-        line.field("name", &self.name).field("config", &self.configs)
+        line.field("name", &self.name)
+            .field("flow", &self.flow.as_ref().map(Flow::to_string))
+            .field("config", &self.configs)
     }
 }

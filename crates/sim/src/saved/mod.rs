@@ -140,8 +140,8 @@ impl World {
             Some((client.name().to_owned(), saved_next_record(self.files_left_for(client.name())?)))
         };
         let of_running = self.actors().filter_map(|(_, actor)| next_record(actor));
-        let of_down_zones = self.clients_awaiting_zone().iter().filter_map(left_behind);
-        let next_records = of_running.chain(of_down_zones).filter(|(_, it)| *it > 0).collect();
+        let waiting = self.clients_awaiting_zone().iter().chain(self.clients_awaiting_failover());
+        let next_records = of_running.chain(waiting.filter_map(left_behind)).filter(|(_, it)| *it > 0).collect();
         SavedApplications {
             script,
             invalid_lines: Vec::new(),

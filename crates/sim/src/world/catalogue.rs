@@ -1,5 +1,6 @@
 //! Implements the engine's `Catalogue` trait: for example, it routes an HTTP request to its application.
 
+use std::rc::Rc;
 use std::sync::Arc;
 
 use shore_app::{ApplicationSpec, HttpRequest, HttpResponse};
@@ -10,7 +11,7 @@ use shore_engine::action::NodeAction;
 use shore_engine::{Actor, ActorId, AnyAction, Catalogue, Engine, Process};
 
 use super::{ADMIN, CONNECT_SERVICE, CONSOLE, REGISTRY, REST_PROXY};
-use crate::action::{Action, Launch};
+use crate::action::{Action, Failover, Launch};
 use crate::saved::SavedApplications;
 use crate::{ClientSpec, ConsumerSpec, StreamsSpec};
 
@@ -30,6 +31,10 @@ pub(crate) struct Applications {
     pub redeployed: Vec<ConsumerSpec>,
     /// The clients of the zones that are down.
     pub awaiting_zone: Vec<ClientSpec>,
+    /// The clients of the other cluster that will start in this one.
+    pub awaiting_failover: Vec<ClientSpec>,
+    /// The last failover to this cluster.
+    pub failover: Option<Rc<Failover>>,
 }
 
 impl Catalogue for Applications {
@@ -43,7 +48,7 @@ impl Catalogue for Applications {
                 StreamsSpec { application_id, source: source.into(), configs, ..StreamsSpec::default() }.into()
             }
             ApplicationSpec::Connect { configs, standalone } => {
-                Settings { name: String::new(), configs, standalone }.into()
+                Settings { name: String::new(), configs, standalone, flow: None }.into()
             }
         };
         Arc::new(Launch { client, process: Some(process) })
@@ -78,7 +83,7 @@ impl Applications {
 
     /// A worker without configs inherits the previous worker's. Otherwise a failover could change a task's converters.
     pub fn share_worker_configs(&mut self, settings: &mut Settings) {
-        if settings.standalone.is_some() {
+        if settings.standalone.is_some() || settings.flow.is_some() {
             return;
         }
         if settings.configs.is_empty() {
@@ -96,7 +101,8 @@ pub(super) fn find_service(engine: &Engine, request: &HttpRequest) -> Option<Act
     let (host, port) = request.address();
     let has_worker_path = guess_port(&request.path) == Some(shore_connect::PORT);
     if host == CONNECT_SERVICE || (host == "rest" && has_worker_path) {
-        return engine.services().find(|(_, actor)| actor.app::<Worker>().is_some()).map(|(id, _)| id);
+        let is_worker = |actor: &Actor| actor.app::<Worker>().is_some_and(|worker| worker.settings.flow.is_none());
+        return engine.services().find(|(_, actor)| is_worker(actor)).map(|(id, _)| id);
     }
     let find_port = |port| engine.services().find(|(_, actor)| actor.http_port() == port);
     let found = engine.services().find(|(_, actor)| actor.name == host).or_else(|| find_port(port));

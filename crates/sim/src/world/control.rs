@@ -21,7 +21,7 @@ impl World {
 
     /// Returns the next output for the host: one of the engine, or else the response to a `POST /actions`.
     pub fn poll(&mut self) -> Option<WorldOutput> {
-        self.engine.poll().or_else(|| self.take_control_response())
+        self.engine.poll().or_else(|| self.poll_second()).or_else(|| self.take_control_response())
     }
 
     /// Runs a `SELECT` in the model database. Returns an object for each row.

@@ -2,13 +2,14 @@
 
 mod catalogue;
 mod control;
+mod link;
+mod second_cluster;
 #[cfg(test)]
 mod tests;
 
 use std::ops::{Deref, DerefMut};
 
 use shore_app::Host;
-use shore_base::Instant;
 use shore_engine::action::Ticket;
 use shore_engine::{ActorId, Engine};
 use shore_registry::Registry;
@@ -16,6 +17,9 @@ use shore_tools::rest::RestProxy;
 use shore_tools::shell::Shell;
 
 pub(crate) use self::catalogue::Applications;
+pub use self::link::LinkState;
+use self::second_cluster::SecondCluster;
+pub use self::second_cluster::{SecondClusterOptions, Side};
 
 // The ids of the built-in applications are part of the trace, and decide the order of simultaneous wake-ups.
 pub(crate) const REGISTRY: ActorId = ActorId(u32::MAX - 2);
@@ -39,6 +43,9 @@ pub struct World {
     engine: Engine,
     /// The requests to `/actions` that have no response yet, by the host's numbers.
     control_requests: Vec<(u32, Ticket)>,
+    /// `None` if the host allows no second cluster.
+    second_options: Option<SecondClusterOptions>,
+    pub(crate) second: Option<Box<SecondCluster>>,
 }
 
 impl World {
@@ -49,7 +56,7 @@ impl World {
         engine.add_built_in(REGISTRY, shore_registry::NAME, Registry::default());
         engine.add_built_in(REST_PROXY, "rest", rest_proxy);
         engine.add_built_in(SHELL, "terminal", Shell::default());
-        Self { engine, control_requests: Vec::new() }
+        Self { engine, control_requests: Vec::new(), second_options: None, second: None }
     }
 
     /// Creates a world for the clients of a program whose cluster runs in another world. Only [`Engine::follow`]
@@ -58,11 +65,6 @@ impl World {
         let mut world = Self::new(seed);
         world.open_uplink();
         world
-    }
-
-    /// [`Engine::advance`]. Through `DerefMut`, the borrow checker would reject `world.advance(world.now() + time)`.
-    pub fn advance(&mut self, to: Instant) {
-        self.engine.advance(to);
     }
 }
 

@@ -128,6 +128,14 @@ fn an_isolated_zone_gets_its_records_when_it_is_connected_again() {
 }
 
 #[test]
+fn the_saved_set_up_has_the_racks_that_are_still_being_assigned() {
+    let mut cluster = Cluster::with_configs(3, &[]);
+    cluster.act("assign-racks racks=a,b,c");
+    let actions = cluster.world.broker_config_actions().iter().map(ToString::to_string).collect::<Vec<_>>();
+    assert_eq!(actions, ["set-rack node=1 rack=a", "set-rack node=2 rack=b", "set-rack node=3 rack=c"]);
+}
+
+#[test]
 fn a_write_waits_for_the_most_distant_in_sync_replica() {
     let mut cluster = start(&["set-zone-latency latency=10ms", "set-zone-latency latency=40ms between=c,a"]);
     let sent_at = cluster.world.now();
@@ -138,6 +146,29 @@ fn a_write_waits_for_the_most_distant_in_sync_replica() {
     let traffic = cluster.world.ledger().unwrap().metrics().traffic(0..u64::from(u32::MAX), None);
     assert!(traffic.produce_latency.percentile(100).unwrap() >= Duration::from_millis(80));
     assert_eq!(cluster.world.node_snapshots()[0].latency, Duration::from_millis(1), "distance is no fault");
+}
+
+/// Writes the input of `tests/predictions/traffic.mjs`. The clients have a zone of their own, so all their bytes count.
+#[test]
+#[ignore = "the long run has it"]
+#[expect(clippy::disallowed_methods, reason = "the script that runs Apache Kafka reads the file")]
+fn traffic_predictions() {
+    const SECONDS: u64 = 30;
+    let predict = |rate: u32| {
+        let mut cluster = start(&[
+            "create-topic name=orders partitions=3 replication=3",
+            "set-zone of=shop zone=clients",
+            "set-zone of=billing-1 zone=clients",
+            &format!("add-producer name=shop topic=orders rate={rate} keys=1000 size=200"),
+            "add-consumer name=billing-1 group=billing topics=orders",
+        ]);
+        cluster.advance(SECONDS);
+        let end = cluster.world.now().since(Instant::ZERO).as_secs();
+        let traffic = cluster.world.ledger().unwrap().metrics().traffic(end - SECONDS..end, None);
+        format!("\"{rate}\": {:?}", Purpose::ALL.map(|purpose| traffic.zone_bytes(Some(purpose)) / SECONDS))
+    };
+    let json = format!("{{{}}}", [100, 1_000].map(predict).join(", "));
+    std::fs::write(concat!(env!("CARGO_TARGET_TMPDIR"), "/traffic.json"), json).unwrap();
 }
 
 #[test]

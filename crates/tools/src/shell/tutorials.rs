@@ -7,14 +7,13 @@ use super::commands::Launch;
 const RUNNING: &str = "the cluster on the stage is already running at localhost:9092.";
 
 /// Kafka's tools that are not available.
-const MISSING_TOOLS: [&str; 7] = [
+const MISSING_TOOLS: [&str; 6] = [
     "connect-",
     "kafka-delegation-tokens",
     "kafka-client-metrics",
     "kafka-streams-groups",
     "kafka-verifiable-",
     "kafka-share-",
-    "kafka-mirror-maker",
 ];
 
 /// Removes `sudo` and `docker exec CONTAINER` from the front of a command.
@@ -109,6 +108,10 @@ pub(super) fn reply(name: &str, arguments: &[&str], random: &mut Random) -> Opti
             refuse("This is a shell. Start psql, and type the SQL there.")
         }
         ("confluent-hub", _) => note("Nothing to install: curl localhost:8083/connector-plugins lists the connectors."),
+        ("connect-mirror-maker" | "kafka-mirror-maker", _) => refuse(
+            "MirrorMaker 2 runs beside the clusters here. Paste your mm2.properties into Cluster > MirrorMaker 2, \
+             which needs a second cluster from the Add menu.",
+        ),
         _ if MISSING_TOOLS.iter().any(|prefix| name.starts_with(prefix)) => {
             refuse(&format!("{name} is not available here. Type help for the tools that are."))
         }

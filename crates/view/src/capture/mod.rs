@@ -10,6 +10,7 @@
 
 mod applications;
 mod batch_state;
+pub mod clusters;
 mod decode;
 mod event;
 pub mod exchanges;

@@ -11,7 +11,10 @@ use shore_history::timeline::{Input, Watcher};
 use shore_ledger::live::LiveLedger;
 use shore_ledger::{Ledger, WithLedger};
 use shore_sim::snapshot::ActorState;
-use shore_sim::{Action, ActorEvent, ActorId, ClientAction, Event, EventKind, TransactionStep, World, ZoneAction};
+use shore_sim::{
+    Action, ActorEvent, ActorId, ClientAction, ClusterAction, Event, EventKind, Side, TransactionStep, World,
+    ZoneAction,
+};
 
 use super::applications::Applications;
 use super::event::{EventLog, Repeats, changes, describe, describe_action, describe_loss, describe_rule_hit};
@@ -52,6 +55,8 @@ pub struct Observer {
     nodes: Nodes,
     /// The screen at the last check. What has changed since then becomes events.
     screen: Screen,
+    /// The observer of a second cluster.
+    second: Option<Box<Self>>,
 }
 
 /// The ledger of the page's world.
@@ -61,6 +66,15 @@ pub fn ledger(world: &World) -> &Ledger {
 
 impl Watcher for Observer {
     fn prepare(&mut self, world: &World, input: &Input) {
+        if let Input::Act(action @ Action::InCluster(..)) = input {
+            let (side, action) = world.recipient(action);
+            return self.side_mut(side).prepare(world.side(side), &Input::Act(action.clone()));
+        }
+        if let Input::Act(Action::Cluster(ClusterAction::FailOver { .. })) = input {
+            for (side, world) in world.sides() {
+                self.side_mut(side).nodes.update(&world.snapshot(), world, true);
+            }
+        }
         if let Input::Act(Action::Client(name, action)) = input {
             self.applications.prepare(name, action, world);
         }
@@ -79,12 +93,18 @@ impl Watcher for Observer {
         for event in events {
             self.handle_event(event, world);
         }
+        if let Some(second) = world.second() {
+            self.side_mut(Side::Second).observe(second, world.second_events());
+        }
     }
 
     fn restart(&mut self, world: &World, continues_ledger: bool) {
         // The other fields describe connections, clients and nodes that have ended.
-        let Self { events, losses, repeats, applications, .. } = std::mem::take(self);
-        *self = Self { events, losses, repeats, applications, ..Self::for_existing_cluster(world) };
+        let Self { events, losses, repeats, applications, second, .. } = std::mem::take(self);
+        *self = Self { events, losses, repeats, applications, second, ..Self::for_existing_cluster(world) };
+        if let Some(second) = world.second() {
+            self.side_mut(Side::Second).restart(second, continues_ledger);
+        }
         self.is_restored = !continues_ledger;
         let text = "Reloaded. All nodes and clients have restarted, and rules and running commands have ended";
         self.events.add(world.now(), EventEntry::new(EventType::Reloaded, Subject::Page, text.to_owned()));
@@ -107,6 +127,9 @@ impl Watcher for Observer {
         }
         self.nodes = nodes;
         self.screen = screen;
+        if let Some(second) = world.second() {
+            self.side_mut(Side::Second).check(second);
+        }
     }
 }
 
@@ -116,6 +139,23 @@ impl Observer {
         let mut observer = Self { is_restored: true, ..Self::default() };
         observer.nodes.update(&world.snapshot(), world, true);
         observer
+    }
+
+    /// The observer of one of the clusters. Without a second cluster, both sides are this one.
+    pub fn side(&self, side: Side) -> &Self {
+        self.second.as_deref().filter(|_| side == Side::Second).unwrap_or(self)
+    }
+
+    fn side_mut(&mut self, side: Side) -> &mut Self {
+        match side {
+            Side::First => self,
+            Side::Second => self.second.get_or_insert_default(),
+        }
+    }
+
+    /// The views of the nodes at the last check.
+    pub(super) fn last_nodes(&self) -> &Nodes {
+        &self.nodes
     }
 
     /// The screen at the last check.

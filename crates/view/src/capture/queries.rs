@@ -8,7 +8,7 @@ use shore_broker::view::{LogView, TopicConfigView};
 use shore_history::recording::Recording;
 use shore_history::timeline::Input;
 use shore_sim::remote::{Message, Report};
-use shore_sim::{Action, World};
+use shore_sim::{Action, Side, World};
 use shore_wire::api::ApiKey;
 use shore_wire::batch;
 
@@ -38,6 +38,8 @@ pub struct Sources<'a> {
     pub last_world: &'a World,
     /// The observer of `world`.
     pub observer: &'a Observer,
+    /// The cluster that the page shows.
+    pub side: Side,
     /// A cache that the host keeps from one query to the next.
     pub recovered: &'a mut RecoveredLogs,
     /// Records the run, unless it cannot be replayed.
@@ -46,7 +48,10 @@ pub struct Sources<'a> {
 
 /// The response to the query with this `id`. A query never changes the world.
 pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromCluster {
-    let Sources { world, last_world, observer, recovered, record } = sources;
+    let Sources { world: both, last_world, observer: of_both, side, recovered, record } = sources;
+    let world = both.side(side);
+    let last_world = last_world.side(side);
+    let observer = of_both.side(side);
     let nodes = || observer.capture(world, true).0;
     let live = ledger(world).live();
     let details = match query {
@@ -62,7 +67,7 @@ pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromCluster {
             Details::GroupTimeline(group.map(|group| timeline(group, world.now())).unwrap_or_default().into())
         }
         Query::Sent(query) => Details::Sent(sent::page(query, ledger(world), &observer.nodes(world))),
-        Query::History(record) => Details::History(record.clone(), history(record, world, observer)),
+        Query::History(record) => Details::History(record.clone(), history(record, side, both, of_both)),
         Query::Tape(query) => Details::Tape(record_tape::read(query, world, &observer.nodes(world), recovered)),
         Query::Flow(query) => {
             let graph = query.as_ref().map(|query| super::flow::capture(query, world, observer, recovered));
@@ -86,7 +91,7 @@ pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromCluster {
             Details::Samples(schemas::page::sample_formats(topic, world, &observer.nodes(world), recovered).into())
         }
         Query::Security => Details::Security(observer.refusals.page(world).into()),
-        Query::Share => Details::Share(shareable(world, observer, record())),
+        Query::Share => Details::Share(shareable(both, of_both, record())),
         Query::Complete { terminal, line } => {
             Details::Completion { terminal: *terminal, line: line.clone(), completion: world.complete(*terminal, line) }
         }
@@ -137,12 +142,17 @@ pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromCluster {
     FromCluster::Details { id, details: Box::new(details) }
 }
 
-fn history(record: &RecordRef, world: &World, observer: &Observer) -> Option<RecordHistory> {
+fn history(record: &RecordRef, side: Side, both: &World, observer: &Observer) -> Option<RecordHistory> {
+    let world = both.side(side);
     let id = match record {
         RecordRef::Sent(id) => *id,
         RecordRef::Stored { topic, partition, offset } => ledger(world).record_at(topic, *partition, *offset)?.0,
     };
-    record_history::history(id, ledger(world), &observer.nodes(world))
+    let mut history = record_history::history(id, ledger(world), &observer.side(side).nodes(world))?;
+    if both.second().is_some() {
+        super::clusters::history::extend(&mut history, side, both, observer);
+    }
+    Some(history)
 }
 
 /// Builds the charts from the metrics of `last_world`, so that they stay complete after a rewind.

@@ -2,9 +2,9 @@
 
 use shore_base::{Collect, Duration};
 use shore_history::faults::fault_actions;
-use shore_sim::{Action, AdminAction, Replicas, ScriptLine, World, format_script};
+use shore_sim::{Action, AdminAction, ClientSpec, ClusterAction, Replicas, ScriptLine, Side, World, format_script};
 
-use super::security;
+use super::{Observer, security};
 use crate::message::{Partition, Screen, Topic};
 
 /// Faults are injected after the clients have started.
@@ -20,18 +20,34 @@ pub fn script(world: &World, screen: &Screen) -> String {
     let actions = content_actions(world, screen).into_iter();
     let configs = world.node_config_action().map(|action| ScriptLine { at: Duration::ZERO, action });
     let setup = configs.into_iter().chain(racks).chain(actions.map(|action| ScriptLine { at: start, action }));
-    let faults = fault_actions(world).into_iter().map(|action| ScriptLine { at: start + FAULT_DELAY, action });
+    let faults_of = |(side, own)| fault_actions(own).into_iter().map(move |action| world.address_to(side, action));
+    let faults = world.sides().flat_map(faults_of).map(|action| ScriptLine { at: start + FAULT_DELAY, action });
     let script = format_script(&setup.chain(faults).collect::<Vec<_>>());
     format!("# {} bytes\n{script}", script.len())
 }
 
-/// The actions that give a cluster with the same brokers the same topics, configs, ACLs and clients.
+/// The actions that give a cluster with the same brokers the same topics, configs, ACLs and clients, and the same second
+/// cluster. `screen` is that of the first one.
 pub fn content_actions(world: &World, screen: &Screen) -> Vec<Action> {
+    let mut actions = world.second_cluster_actions();
+    actions.extend(own_actions(world, screen));
+    if let Some(second) = world.second() {
+        let screen = Observer::for_existing_cluster(second).capture(second, false).1;
+        let of_second = second.broker_config_actions().into_iter().chain(own_actions(second, &screen));
+        actions.extend(of_second.map(|action| world.address_to(Side::Second, action)));
+    }
+    let mirror_maker = world.mirror_properties().map(|config| ClusterAction::StartMirrorMaker { config });
+    actions.extend(mirror_maker.map(Action::Cluster));
+    actions
+}
+
+fn own_actions(world: &World, screen: &Screen) -> Vec<Action> {
+    let is_mirror_maker = |action: &Action| matches!(action, Action::Add(ClientSpec::Worker(it)) if it.flow.is_some());
     let topics = screen.topics.iter().filter(|topic| !topic.internal).flat_map(|topic| topic_actions(topic));
     topics
         .chain(group_config_actions(world))
         .chain(security::setup_actions(world))
-        .chain(world.client_actions())
+        .chain(world.client_actions().into_iter().filter(|action| !is_mirror_maker(action)))
         .chain(world.connect_actions())
         .collect()
 }
@@ -70,7 +86,6 @@ mod tests {
     use shore_sim::parse_script;
 
     use super::*;
-    use crate::capture::Observer;
     use crate::test_node;
 
     #[test]

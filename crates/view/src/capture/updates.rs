@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_base::Duration;
-use shore_sim::{Speed, World};
+use shore_sim::{Side, Speed, World};
 
 use super::exchanges::SentExchanges;
 use super::stored_batches::StoredBatches;
@@ -23,6 +23,8 @@ pub struct ScreenUpdates {
     pub is_scheduled: bool,
     /// The page shows the partitions of internal topics.
     pub show_internal: bool,
+    /// The cluster that the page wants to see, if there are two.
+    pub side: Side,
     /// The page must not learn which faults were injected, because the learner has to find them.
     pub hides_faults: bool,
     /// The state of the store. The host keeps it up to date.
@@ -48,6 +50,7 @@ impl ScreenUpdates {
             is_requested: true,
             is_scheduled: false,
             show_internal: false,
+            side: Side::First,
             hides_faults: false,
             storage,
             tasks: BackgroundTasks::default(),
@@ -78,6 +81,11 @@ impl ScreenUpdates {
         }
     }
 
+    /// The cluster that the page shows. Before the second one was added, that is the first.
+    pub fn shown_side(&self, world: &World) -> Side {
+        if world.second().is_some() { self.side } else { Side::First }
+    }
+
     /// How long to wait before the next update. `None` if the page has not requested one.
     pub fn next_update(&self, now_micros: u64) -> Option<Duration> {
         let since = Duration::from_micros(now_micros.saturating_sub(self.sent_at_micros));
@@ -93,7 +101,15 @@ impl ScreenUpdates {
         speed: Speed,
         is_paused: bool,
     ) -> Delta {
+        let side = self.shown_side(world);
+        if side != self.sent.clusters.as_ref().map_or(Side::First, |clusters| clusters.shown) {
+            self.jump();
+        }
+        let clusters = super::clusters::capture(world, observer, side);
+        let world = world.side(side);
+        let observer = observer.side(side);
         let (nodes, mut next) = observer.capture(world, self.show_internal);
+        next.clusters = clusters.map(Rc::new);
         self.stored_batches.add_to_screen(&mut next, &nodes, world);
         next.clock.paused = is_paused;
         next.clock.percent = speed.0;

@@ -17,6 +17,7 @@ pub const EXAMPLES: &[Example] = examples![
     "rebalances",
     "batching",
     "zones",
+    "regions",
     "consumer-lag",
     "job-queue",
     "log-compaction",

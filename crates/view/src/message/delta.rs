@@ -21,6 +21,7 @@ pub struct Delta {
     pub nodes: Option<ListDelta<Node>>,
     pub zones: Option<Vec<super::Zone>>,
     pub has_replica_selector: bool,
+    pub clusters: Option<Option<Rc<super::Clusters>>>,
     pub topics: Option<Vec<TopicChange>>,
     pub producers: Option<ListDelta<Producer>>,
     pub registry: Option<Option<RegistryCard>>,
@@ -52,6 +53,7 @@ impl Screen {
             nodes: ListDelta::between(&self.nodes, &next.nodes),
             zones: (self.zones != next.zones).then(|| next.zones.clone()),
             has_replica_selector: next.has_replica_selector,
+            clusters: (self.clusters != next.clusters).then(|| next.clusters.clone()),
             topics: TopicChange::between(&self.topics, &next.topics),
             producers: ListDelta::between(&self.producers, &next.producers),
             registry: (self.registry != next.registry).then(|| next.registry.clone()),
@@ -86,6 +88,9 @@ impl Screen {
         self.has_replica_selector = delta.has_replica_selector;
         if let Some(zones) = delta.zones {
             self.zones = zones;
+        }
+        if let Some(clusters) = delta.clusters {
+            self.clusters = clusters;
         }
         if let Some(topics) = delta.topics {
             self.topics = topics.into_iter().filter_map(|change| change.apply_to(&self.topics)).collect();

@@ -50,6 +50,7 @@ impl EventEntry {
             _ if matches!(&self.subject, Subject::Topic(name) if name.starts_with("__")) => return None,
             EventType::FaultSet { .. } => ("fault injected", "error"),
             EventType::FaultCleared { .. } => ("fault cleared", "good"),
+            EventType::FailedOver => ("fails over", "error"),
             EventType::Reloaded => ("reloaded", "admin"),
             EventType::ClientConnected => ("connected", "produce"),
             EventType::ClientCrashed => ("crashed", "error"),
@@ -88,6 +89,7 @@ pub enum EventType {
         other: Option<i32>,
     },
     Reloaded,
+    FailedOver,
     ClientConnected,
     ClientCrashed,
     Killed,
@@ -167,6 +169,8 @@ pub enum Subject {
     Transaction(Rc<str>),
     /// A zone, with the ids of its nodes.
     Zone(Rc<str>, Vec<i32>),
+    /// One of two clusters, or what connects them.
+    Cluster(Rc<str>),
     Page,
 }
 
@@ -179,6 +183,7 @@ impl Subject {
             Self::Page => "Page".to_owned(),
             Self::Node(_, name)
             | Self::Client(name)
+            | Self::Cluster(name)
             | Self::Topic(name)
             | Self::Group(name)
             | Self::Transaction(name) => name.to_string(),

@@ -11,6 +11,7 @@
 
 mod application;
 mod chart_axis;
+mod clusters;
 mod connect;
 pub mod dead_letter;
 mod delta;
@@ -40,6 +41,7 @@ mod zone;
 
 use std::rc::Rc;
 
+pub use self::clusters::*;
 pub use self::connect::*;
 use serde::{Deserialize, Serialize};
 pub use shore_ledger::{Counts, Handling, Outcome, RecordId};

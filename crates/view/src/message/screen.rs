@@ -29,6 +29,8 @@ pub struct Screen {
     pub zones: Vec<super::Zone>,
     /// Whether the brokers send consumers to followers in their zones.
     pub has_replica_selector: bool,
+    /// `None` without a second cluster.
+    pub clusters: Option<Rc<super::Clusters>>,
     pub topics: Vec<Rc<Topic>>,
     pub producers: Vec<Rc<Producer>>,
     /// `None` if the cluster does not use the schema registry.

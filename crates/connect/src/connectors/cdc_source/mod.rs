@@ -70,7 +70,7 @@ pub(super) fn read(config: &mut Reader) -> Box<dyn Source> {
 }
 
 impl Source for CdcSource {
-    fn poll(&mut self, context: &mut SourceContext<'_>) -> Result<(Vec<SourceRecord>, Duration)> {
+    fn poll(&mut self, context: &mut SourceContext<'_>) -> Result<(Vec<SourceRecord>, Option<Duration>)> {
         let previous = self.lsn;
         let lsn = self.lsn.unwrap_or_else(|| self.start(context));
         self.lsn = Some(lsn);
@@ -99,7 +99,7 @@ impl Source for CdcSource {
                 .push(SourceRecord { record: None, position: Some((self.partition(), object! { "lsn": self.lsn })) });
         }
         let is_idle = records.is_empty();
-        Ok((records, if is_idle { self.poll_interval } else { Duration::ZERO }))
+        Ok((records, Some(if is_idle { self.poll_interval } else { Duration::ZERO })))
     }
 
     fn check_offset(&self, offset: &Value) -> Result<(), String> {

@@ -7,7 +7,7 @@ use shore_history::timeline::{Input, Timeline};
 use shore_lesson::goal::Condition;
 use shore_page::protocol::{Command, FromWorker};
 use shore_sim::layout::Layout;
-use shore_sim::{Action, ActionId, ClockAction, Disk, DiskFault, DiskModel, ParseActionError, TerminalAction};
+use shore_sim::{Action, ActionId, ClockAction, Disk, DiskFault, DiskModel, ParseActionError, Side, TerminalAction};
 use shore_view::text;
 use shore_web::browser::entropy;
 
@@ -35,22 +35,16 @@ impl Inner {
                 result
             }
             Command::ShowBranch(number) => self.seek(|timeline| timeline.switch_branch(number)),
-            Command::RunUntil(goals) => {
-                Condition::new(&goals, self.timeline.world()).map_err(String::from).map(|until| {
-                    self.until = Some(until);
-                    self.is_paused = false;
-                    self.release_clock();
-                    self.handle_events(&[], false);
-                    None
-                })
-            }
+            Command::RunUntil(goals) => self.run_until(&goals).map(|()| None),
             Command::ResetStep => self.reset_step(false).map(|()| None),
             Command::ShowSolution => self.reset_step(true).map(|()| None),
             Command::Fork => self.permit_fork().map(|()| {
                 self.timeline.fork();
                 None
             }),
-            Command::AddBroker if self.has_fixed_brokers() => Err("this cluster has a fixed number of brokers".into()),
+            Command::AddBroker if self.has_fixed_brokers() || self.side() == Side::Second => {
+                Err("this cluster has a fixed number of brokers".into())
+            }
             Command::AddBroker => self.add_broker(),
             Command::Dismiss(_) => Err("only a running broker gives advice".into()),
             Command::Export | Command::Project(_) => {
@@ -88,6 +82,10 @@ impl Inner {
             }
             action => {
                 self.permit(&action)?;
+                let action = match action {
+                    Action::Terminal(TerminalAction::TestResult { .. }) => action,
+                    action => self.timeline.world().address_to(self.side(), action),
+                };
                 self.leave_protected_past();
                 self.resume_lesson();
                 return Ok(self.timeline.input(Input::Act(action))?);
@@ -121,6 +119,16 @@ impl Inner {
         Ok(self.timeline.input(Input::Boot(Box::new(config), disk))?)
     }
 
+    fn run_until(&mut self, goals: &str) -> Result<(), String> {
+        // Only the first world knows the names of both clusters.
+        let side = if goals.contains("cluster=") { Side::First } else { self.side() };
+        self.until = Some((side, Condition::new(goals, self.timeline.world().side(side))?));
+        self.is_paused = false;
+        self.release_clock();
+        self.handle_events(&[], false);
+        Ok(())
+    }
+
     /// Processes due events until something visible happens.
     fn step(&mut self) -> Result<(), String> {
         if !self.is_paused {
@@ -130,7 +138,7 @@ impl Inner {
             let is_at_end = self.timeline.is_at_end();
             let events = self.timeline.step().ok_or("nothing is due")?;
             self.handle_events(&events, is_at_end);
-            if !events.is_empty() {
+            if !events.is_empty() || !self.timeline.world().second_events().is_empty() {
                 break;
             }
         }

@@ -31,7 +31,7 @@ use shore_lesson::goal::Condition;
 use shore_lesson::incident::IncidentReport;
 use shore_page::protocol::{Command, FromWorker};
 use shore_sim::pace::Pace;
-use shore_sim::{Action, ActionId, ActorEvent, ClockAction, Event, EventKind, Speed, World};
+use shore_sim::{Action, ActionId, ActorEvent, ClockAction, Event, EventKind, Side, Speed, World};
 use shore_view::capture::history::{EventMarks, throughput};
 use shore_view::capture::records::RecoveredLogs;
 use shore_view::capture::{ScreenUpdates, ledger, queries};
@@ -88,7 +88,7 @@ struct Inner {
     /// The page does not show this cluster, so its clock is stopped.
     is_suspended: bool,
     /// The cluster runs at full speed until these goals are reached.
-    until: Option<Condition>,
+    until: Option<(Side, Condition)>,
     /// The cluster was running before the user rewound, so resume it at the live end.
     resumes_at_end: bool,
     mirror: Mirror,
@@ -383,6 +383,13 @@ impl Cluster {
         self.0.borrow_mut().screen.show_internal = shown;
     }
 
+    pub fn show_side(&self, side: Side) {
+        let mut inner = self.0.borrow_mut();
+        inner.screen.side = side;
+        inner.recovered = RecoveredLogs::default();
+        inner.history_updated_micros = 0;
+    }
+
     pub fn show_node_requests(&self, shown: bool) {
         self.0.borrow_mut().screen.show_node_requests(shown);
     }
@@ -423,6 +430,7 @@ impl Cluster {
 
     pub fn handle_query(&self, id: u32, query: &Query) {
         let mut inner = self.0.borrow_mut();
+        let side = inner.side();
         let Inner { timeline, setup, recovered, journal, .. } = &mut *inner;
         let setup = &*setup;
         let world = timeline.world();
@@ -433,12 +441,22 @@ impl Cluster {
             None => Some(journal.recording(timeline.branch_number())?.shown_at(world.now())),
         };
         let message =
-            queries::respond(id, query, queries::Sources { world, last_world, observer, recovered, record }).into();
+            queries::respond(id, query, queries::Sources { world, last_world, observer, side, recovered, record })
+                .into();
         if inner.is_writing { inner.messages.push(message) } else { port::post(&message) }
     }
 }
 
 impl Inner {
+    /// The cluster that the page shows.
+    fn side(&self) -> Side {
+        self.screen.shown_side(self.timeline.world())
+    }
+
+    fn shown_world(&self) -> &World {
+        self.timeline.world().side(self.side())
+    }
+
     fn is_busy_with_store(&self) -> bool {
         !self.is_stopped && (self.is_flushing || self.is_writing)
     }
@@ -513,7 +531,12 @@ impl Inner {
 
     /// Processes the world's events. `is_at_end` is false during a replay.
     fn handle_events(&mut self, events: &[Event], is_at_end: bool) {
-        if let Some(until) = self.until.take_if(|until| until.holds(self.timeline.world(), events)) {
+        let world = self.timeline.world();
+        let holds = |(side, until): &mut (Side, Condition)| match side {
+            Side::First => until.holds(world, events),
+            Side::Second => until.holds(world.side(Side::Second), world.second_events()),
+        };
+        if let Some((_, until)) = self.until.take_if(holds) {
             self.is_paused = true;
             self.respond(0, Ok(format!("Paused, because {}", until.text)));
         }
@@ -552,7 +575,7 @@ impl Inner {
         self.screen.tasks = BackgroundTasks {
             replay_end_micros: self.replay.as_ref().map(|recording| recording.end().as_micros()),
             rebuilt_percent: self.rebuilt_percent(),
-            rolling_restart: self.timeline.world().rolling_restart_status().map(Into::into),
+            rolling_restart: self.shown_world().rolling_restart_status().map(Into::into),
         };
         let PageWatcher { observer, .. } = self.timeline.watcher();
         let world = self.timeline.world();
@@ -577,7 +600,7 @@ impl Inner {
             is_at_end: timeline.is_at_end(),
             branch,
             branches: timeline.branches().into_iter().map(summary).collect(),
-            throughput: throughput(ledger(timeline.last_world()).metrics(), begin, end),
+            throughput: throughput(ledger(timeline.last_world().side(self.side())).metrics(), begin, end),
             marks: self.marks.get(&branch).map(EventMarks::newest).unwrap_or_default(),
         }
     }

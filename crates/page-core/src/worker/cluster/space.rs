@@ -63,10 +63,14 @@ impl Inner {
     fn set_disks_full(&mut self, is_full: bool) {
         let (before, action) =
             if is_full { (None, NodeAction::FillDisk) } else { (Some(DiskFault::Full), NodeAction::HealDisk) };
-        for node in self.timeline.world().snapshot().nodes {
-            if node.disk_fault == before {
-                let _ = self.timeline.input(Input::Act(Action::Node(node.id, action.clone())));
-            }
+        let both = self.timeline.world();
+        let mut actions = Vec::new();
+        for (side, world) in both.sides() {
+            let nodes = world.node_snapshots().into_iter().filter(|node| node.disk_fault == before);
+            actions.extend(nodes.map(|node| both.address_to(side, Action::Node(node.id, action.clone()))));
+        }
+        for action in actions {
+            let _ = self.timeline.input(Input::Act(action));
         }
     }
 }

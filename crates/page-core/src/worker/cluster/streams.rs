@@ -9,8 +9,8 @@ use super::Inner;
 impl Inner {
     /// Returns a text for the editor.
     pub(super) fn execute_for_application(&mut self, id: &str, command: &StreamsCommand) -> Result<String, ErrorText> {
-        let applications = &self.timeline.watcher().observer.applications;
-        let settings = applications.settings(id, command, self.timeline.world());
+        let applications = &self.timeline.watcher().observer.side(self.side()).applications;
+        let settings = applications.settings(id, command, self.shown_world());
         match command {
             StreamsCommand::Describe(_) => return Ok(settings.compile()?.0.describe()),
             StreamsCommand::Export(source) => {
@@ -27,7 +27,7 @@ impl Inner {
                 settings.compile()?;
             }
         }
-        for action in applications.actions(id, command, self.timeline.world()) {
+        for action in applications.actions(id, command, self.shown_world()) {
             self.act(&action.to_string())?;
         }
         Ok(String::new())

@@ -2,7 +2,9 @@
 
 use shore_history::faults::SLOW_LINK;
 use shore_ledger::{Loss, Outcome};
-use shore_sim::{Action, AdminAction, ClientAction, LinkAction, LinkEnd, NodeAction, RuleEffect, ZoneAction};
+use shore_sim::{
+    Action, AdminAction, ClientAction, ClusterAction, LinkAction, LinkEnd, NodeAction, RuleEffect, ZoneAction,
+};
 use shore_wire::api::ApiKey;
 
 use crate::message::{EventEntry, EventType, Screen, Subject};
@@ -17,6 +19,7 @@ pub fn describe_action(action: &Action, screen: &Screen) -> Option<EventEntry> {
     match action {
         Action::Link(action) => describe_link_action(action, screen),
         Action::Zone(action) => describe_zone_action(action, screen),
+        Action::Cluster(action) => Some(describe_cluster_action(action)),
         Action::Node(node, action) => {
             let (kind, text) = describe_node_action(action)?;
             Some(EventEntry::new(kind, screen.node_subject(node.0), text))
@@ -115,6 +118,32 @@ fn describe_link_action(action: &LinkAction, screen: &Screen) -> Option<EventEnt
     };
     let kind = if is_fault { EventType::FaultSet { other } } else { EventType::FaultCleared { other } };
     Some(EventEntry::new(kind, subject(end), text))
+}
+
+fn describe_cluster_action(action: &ClusterAction) -> EventEntry {
+    const LINK: &str = "Cluster link";
+    const MIRROR_MAKER: &str = "MirrorMaker";
+    let repair = EventType::FaultCleared { other: None };
+    let (subject, kind, text) = match action {
+        ClusterAction::Add { name, brokers, .. } => {
+            (&**name, EventType::ConfigChanged, format!("Added, with {}", text::count(*brokers, "broker")))
+        }
+        ClusterAction::SetLink { latency, bandwidth } => {
+            let mut text = format!("Has a latency of {}", text::duration(latency.as_micros() as u64));
+            text.extend(bandwidth.map(|bytes| format!(", and carries {}/s", text::size(bytes))));
+            (LINK, EventType::ConfigChanged, text)
+        }
+        ClusterAction::CutLink => (LINK, EventType::FaultSet { other: None }, "Cut".to_owned()),
+        ClusterAction::HealLink => (LINK, repair, "Works again".to_owned()),
+        ClusterAction::StartMirrorMaker { .. } => (MIRROR_MAKER, EventType::Started, "Started".to_owned()),
+        ClusterAction::StopMirrorMaker => (MIRROR_MAKER, EventType::Stopped, "Stopped".to_owned()),
+        ClusterAction::FailOver { from, delay } => {
+            let delay = text::time_span(delay.as_millis() as i64);
+            (&**from, EventType::FailedOver, format!("Failed. Its clients start in the other cluster in {delay}"))
+        }
+        ClusterAction::Start { name } => (&**name, repair, "Started again".to_owned()),
+    };
+    EventEntry::new(kind, Subject::Cluster(subject.into()), text)
 }
 
 fn describe_zone_action(action: &ZoneAction, screen: &Screen) -> Option<EventEntry> {

@@ -126,8 +126,10 @@ fn describe_connector(connector: &ConnectorView) -> ConnectorNode {
     let [buffered, skipped] = counts
         .map(|(count, what)| if count > 0 { format!("{} {what}", text::format_number(count)) } else { String::new() });
     let workers: BTreeSet<&str> = connector.tasks.iter().filter_map(|task| task.worker.as_deref()).collect_set();
+    // The source of MirrorMaker is another cluster, and no external system.
+    let is_mirror_maker = connector.config.contains_key("source.cluster.alias");
     let (health, activity) = match state {
-        "running" if connector.is_source && connector.systems.is_empty() => {
+        "running" if connector.is_source && connector.systems.is_empty() && !is_mirror_maker => {
             (Health::Idle, "finds no table; check its config, or use Run SQL".to_owned())
         }
         "running" => (Health::Running, format!("on {}", Vec::from_iter(workers).join(", "))),
