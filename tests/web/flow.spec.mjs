@@ -277,9 +277,11 @@ test('a reload keeps the configs of a stopped application, and ends a demo', { t
   await page.reload();
   await node(page, 'topic:streams-plaintext-input').waitFor();
   await node(page, 'client:shop').waitFor();
-  assert.equal(await page.locator('.flow .application').count(), 0);
-  await chooseInAdd(page, 'Streams application');
-  await button(page, 'Configs').click();
+  // The stopped applications return when the history has been rebuilt.
+  await node(page, 'application:streams-wordcount').waitFor({ state: 'attached' });
+  assert.equal(await page.locator('.flow .application').getByText('1 instance').count(), 0);
+  await node(page, 'application:sales').getByRole('button').first().click();
+  await button(page, 'Configs').first().click();
   assert.equal(await dialog(page).getByLabel('commit.interval.ms').inputValue(), '1234');
 });
 

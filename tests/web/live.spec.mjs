@@ -130,7 +130,10 @@ for (const [host, name, details] of [
       await assertInSight(tape(page, 'orders-1'), 'the stage above empty advice');
 
       await showTab(page, 'Records');
+      // The batch of the other partition can be the newer one, and the list renders only the rows in sight.
+      await page.getByRole('searchbox').fill('order 29');
       await rows(page).filter({ hasText: '<b>order 29</b>' }).click();
+      await page.getByRole('searchbox').clear();
       await panel(page)
         .getByText(/Appended by broker 1.*from shop.*Fetched by biller.*Committed past by billing/)
         .waitFor();

@@ -40,6 +40,7 @@ async function openTopic(page, name) {
 
 async function send(page, fields, isTombstone = false) {
   await page.getByRole('button', { name: 'Send a record' }).click();
+  if ('Header 1: name' in fields) await dialog(page).getByRole('button', { name: 'Add a header' }).click();
   if (isTombstone) await dialog(page).getByLabel('No value (tombstone)').check();
   await fill(page, fields, 'Send');
   await waitForDialogClose(page);
@@ -108,7 +109,8 @@ test('records can be found, opened and followed', { tag: '@long' }, async ({ pag
   await addTopic(page, 'letters', 1);
   await openTopic(page, 'letters');
   await records(page).getByText('No records').waitFor();
-  await send(page, { Key: 'anna', Value: '{"to": "reader", "pages": [1, 2]}', Headers: 'trace-id: 42' });
+  const header = { 'Header 1: name': 'trace-id', 'Header 1: value': '42' };
+  await send(page, { Key: 'anna', Value: '{"to": "reader", "pages": [1, 2]}', ...header });
   await row(page, '{"to":"reader","pages":[1,2]}').waitFor();
   await send(page, { Key: 'anna' }, true);
   await row(page, 'null (tombstone)').waitFor();
