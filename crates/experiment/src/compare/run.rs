@@ -22,7 +22,7 @@ const WALL: WallTime = WallTime::from_millis(1_767_225_600_000);
 /// Events pile up in a world until they are taken.
 const SLICE: Duration = Duration::from_millis(100);
 const MAX_POINTS: u64 = 240;
-/// How the names of the producers of MirrorMaker begin.
+/// The prefix of the names of MirrorMaker's producers.
 const MIRROR_PRODUCERS: &str = "connector-producer-Mirror";
 const MAX_MARKERS: i64 = 100;
 
@@ -345,7 +345,7 @@ fn worst_latency(traffic: &Traffic, percent: u64) -> Option<u64> {
     traffic.end_to_end_latencies.iter().filter_map(percentile).max().map(|latency| latency.as_micros() as u64)
 }
 
-/// The charts of two clusters are added up, except for the totals, which cover both already, and for the latency.
+/// Adds up the charts of two clusters. The totals cover both already, and the latency is the higher of the two.
 fn series(world: &World, scenario: &Scenario, totals: &[[u64; 2]], step: u64) -> Vec<Series> {
     let mut all = series_of(ledger(world), scenario, totals, step);
     let of_second = world.second().into_iter().flat_map(|second| series_of(ledger(second), scenario, totals, step));

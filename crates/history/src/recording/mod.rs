@@ -127,7 +127,7 @@ impl Recording {
     }
 }
 
-/// The second cluster gets a ledger of its own.
+/// Allows `add-cluster`, and gives the second cluster its own ledger.
 pub(crate) fn allow_second_cluster(world: &mut World, disk_capacity: Option<u64>) {
     world.allow_second_cluster(SecondClusterOptions { disk_capacity, prepare: |world| world.keep_ledger() });
 }

@@ -20,7 +20,7 @@ use crate::{ClientSpec, Login};
 /// Committed offsets by group, topic and partition.
 pub type GroupOffsets = BTreeMap<(String, String, i32), i64>;
 
-/// What observers need to know about a failover. The cluster that has taken over keeps it, and nothing depends on it.
+/// The state of a failover, for observers only. The cluster that has taken over keeps it.
 #[derive(Clone)]
 pub struct Failover {
     pub at: Instant,
@@ -56,7 +56,7 @@ impl World {
         Applications::of(self).failover = Some(failover);
     }
 
-    /// The committed offsets, as far as coordinators run.
+    /// The committed offsets of the groups whose coordinators are running.
     pub fn group_offsets(&self) -> GroupOffsets {
         group_offsets(self)
     }

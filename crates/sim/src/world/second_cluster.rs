@@ -38,7 +38,7 @@ pub(crate) struct SecondCluster {
     /// In the order of [`Side`].
     pub names: [String; 2],
     pub link: ClusterLink,
-    /// What the last call of [`World::events`] has taken.
+    /// The events that the last call of [`World::events`] has taken from this cluster.
     events: Vec<Event>,
     /// The outputs that the host must see.
     outputs: VecDeque<WorldOutput>,

@@ -1,10 +1,11 @@
 //! What is not copied yet, and what a failover repeats or skips. Each ledger knows the records of its own cluster, and
 //! that of the target also knows the offsets of their originals.
 
+use std::ops::Range;
 use std::rc::Rc;
 
 use shore_base::Collect;
-use shore_ledger::{Copies, Ledger, OffsetSet};
+use shore_ledger::{Copies, Ledger, OffsetSet, PartitionLedger};
 use shore_sim::{ClientSpec, Failover, GroupOffsets, GroupProtocol, OffsetReset, Side, World};
 
 use crate::capture::ledger;
@@ -12,9 +13,11 @@ use crate::message::{FailoverReport, GroupProgress, MirroredGroup, MirroredParti
 
 /// The topics that are copied in either direction, without those of MirrorMaker itself.
 pub fn mirrored_topics(world: &World) -> Vec<MirroredTopic> {
-    let directions = Side::BOTH.into_iter().filter(|_| world.second().is_some());
+    if world.second().is_none() {
+        return Vec::new();
+    }
     let last_failover = |side| world.failover().filter(|(from, _)| *from == side).map(|(_, failover)| failover);
-    directions.flat_map(|source| topics_from(world, source, last_failover(source))).collect()
+    Side::BOTH.into_iter().flat_map(|source| topics_from(world, source, last_failover(source))).collect()
 }
 
 /// The results of the last failover, from the result of [`mirrored_topics`].
@@ -66,10 +69,14 @@ fn unmirrored_records(world: &World, from: Side, failover: &Failover) -> i64 {
             let copies = source.copies().filter(|(_, partition, it)| *it.topic == *topic && *partition == index);
             let originals = copies.flat_map(|(_, _, copies)| copies.originals_of(offsets.clone()));
             let copied: i64 = originals.map(|range| range.end - range.start).sum();
-            records += offsets.end - offsets.start - log.gaps.count_within(offsets) - copied;
+            records += count_records(log, offsets) - copied;
         }
     }
     records
+}
+
+fn count_records(log: &PartitionLedger, offsets: Range<i64>) -> i64 {
+    offsets.end - offsets.start - log.gaps.count_within(offsets)
 }
 
 /// The state of one direction.
@@ -128,7 +135,7 @@ impl Direction<'_> {
     fn partition(&self, at: Mirrored) -> Option<MirroredPartition> {
         let log = self.source.partition(at.topic, at.index)?;
         let offsets = at.copies.next_original.max(log.start_offset)..log.high_watermark;
-        let count = (offsets.end - offsets.start - log.gaps.count_within(offsets.clone())).max(0);
+        let count = count_records(log, offsets.clone()).max(0);
         Some(MirroredPartition {
             index: at.index,
             source_end: log.high_watermark,
@@ -171,7 +178,7 @@ impl Direction<'_> {
         let start = translated.unwrap_or(if starts_at_end { first_handled.unwrap_or(i64::MAX) } else { 0 });
         let ahead: OffsetSet = copies.originals_of(start..i64::MAX).collect();
         let read = if has_moved { copies.originals_of_all(&handled_copies) } else { ahead.clone() };
-        // What the group has passed in the source, it has not skipped because of the failover.
+        // Only records at or after the group's position in the source can be skipped by the failover.
         let position = handled.ranges().next_back().map(|range| range.end).max(committed).unwrap_or(0);
         let behind: OffsetSet = copies.originals_of(0..start).map(|it| it.start.max(position)..it.end).collect();
         let tally = |offsets: OffsetSet| {
