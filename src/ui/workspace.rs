@@ -124,7 +124,7 @@ fn stage(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
             if let Some(shown) = app.figure().filter(|_| !app.hides_figure) {
                 { figure(ui, app, shown) }
             } else if let Some(clusters) = screen.clusters.as_ref().filter(|_| app.shows_both_clusters()) {
-                { clusters::overview(ui, clusters) }
+                { clusters::overview(ui, clusters, screen.tasks.rebuilt_percent.is_some()) }
             } else if app.shows_overview() {
                 <Overview screen={screen.clone()} />
             } else if app.flow.is_shown {

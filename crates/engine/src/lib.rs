@@ -34,5 +34,7 @@ pub use observer::Observer;
 pub use program::ProgramEvent;
 pub use rules::{HOST_CLIENT_ID, RuleState};
 pub use snapshot::{NodeSnapshot, NodeState};
-pub use world::{ApplicationFailure, ClientConnection, Engine, HostFiles, Packet, Payload, REMOTE_USER, WorldOutput};
+pub use world::{
+    ApplicationFailure, ClientConnection, Engine, GroupOffsets, HostFiles, Packet, Payload, REMOTE_USER, WorldOutput,
+};
 pub use zones::{Zone, ZoneSnapshot};

@@ -116,16 +116,7 @@ impl Ledger {
 
     /// The lag of all groups, sorted by group, topic and partition.
     pub fn lags(&self, engine: &Engine) -> Vec<Lag> {
-        let mut positions: BTreeMap<(Rc<str>, Rc<str>, i32), i64> = BTreeMap::new();
-        let mut groups: Vec<_> = engine.running_nodes().flat_map(|node| node.groups()).collect();
-        // A coordinator that is cut off has an old state of the group.
-        groups.small_sort_by_key(|group| {
-            (group.generation, group.offsets.iter().map(|offset| offset.committed_at).max())
-        });
-        for group in groups {
-            let key = |topic: &str, partition| ((*group.group).into(), topic.into(), partition);
-            positions.extend(group.offsets.iter().map(|offset| (key(&offset.topic, offset.partition), offset.offset)));
-        }
+        let mut positions = engine.group_offsets();
         let mut of_consumers = Vec::new();
         // Brokers know only the committed offsets.
         for (_, actor) in engine.actors().filter(|_| self.live.is_none()) {

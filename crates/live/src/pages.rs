@@ -12,7 +12,7 @@ use shore_app::HttpResponse;
 use shore_base::{Duration, Instant, MapValues, SmallMap};
 use shore_history::timeline::{CHECK_INTERVAL, Input, Watcher};
 use shore_ledger::{Ledger, RATE_WINDOW};
-use shore_sim::{Action, ActionId, ActorEvent, Event, EventKind, ParseActionError, Speed, TerminalAction, World};
+use shore_sim::{Action, ActionId, ActorEvent, Event, EventKind, ParseActionError, Side, Speed, TerminalAction, World};
 use shore_view::capture::history::{EventMarks, throughput};
 use shore_view::capture::queries::{self, Sources};
 use shore_view::capture::records::RecoveredLogs;
@@ -214,7 +214,7 @@ impl Pages {
             end_micros: end.as_micros(),
             is_at_end: true,
             throughput: throughput(ledger.metrics(), begin, end - Duration::from_secs(1)),
-            marks: self.marks.newest(),
+            marks: self.marks.newest(Side::First),
             ..History::default()
         };
         let delta = session.screen.take_delta(world, &self.observer, Rc::new(history), Speed::REAL_TIME, false);

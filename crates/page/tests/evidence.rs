@@ -163,7 +163,7 @@ fn each_example_fills_its_topics_and_can_be_shared() {
             };
             assert!(works, "{}: {node:#?}", example.title());
         }
-        let copy = run(&share::script(cluster.0.world(), &cluster.screen()));
+        let copy = run(&share::script(cluster.0.world(), cluster.0.watcher()));
         assert_eq!(paths(&copy), paths(&cluster), "{}", example.title());
     }
 }
@@ -628,7 +628,7 @@ fn a_topic_with_mixed_numbers_of_replicas_is_described_and_shared_as_it_is() {
     let cluster = Cluster::run(3, &script);
     let screen = cluster.screen();
     assert_eq!(replica::replication(screen.topic("t").unwrap()).unwrap(), "2 to 3 replicas");
-    let shared = share::script(cluster.0.world(), &screen);
+    let shared = share::script(cluster.0.world(), cluster.0.watcher());
     assert!(shared.contains("assignment=2:3,3:1\n@0s reassign topic=t partition=1 replicas=3,1,2"), "{shared}");
 }
 

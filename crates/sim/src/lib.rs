@@ -13,9 +13,9 @@ mod start;
 mod world;
 
 pub use action::{
-    Action, AdminAction, ClientAction, ClusterAction, ConnectAction, Failover, FormatName, GroupAction, GroupOffsets,
-    RecordLine, RecordSpec, RecordsAction, RegistryAction, Replicas, SecurityAction, TerminalAction, ZoneAction,
-    configure_node, reference,
+    Action, AdminAction, ClientAction, ClusterAction, ConnectAction, Failover, FormatName, GroupAction, RecordLine,
+    RecordSpec, RecordsAction, RegistryAction, Replicas, SecurityAction, TerminalAction, ZoneAction, configure_node,
+    reference,
 };
 pub use apps::ClientSpec;
 pub use apps::consumer::{CommitTime, ConsumerSpec, OnError};
@@ -37,8 +37,8 @@ pub use shore_engine::action::{
 pub use shore_engine::disk::{self, Disk, DiskFault, DiskModel};
 pub use shore_engine::event::{self, Event, EventId, EventKind};
 pub use shore_engine::{
-    ActorId, ApplicationFailure, Engine, HOST_CLIENT_ID, HostFiles, NO_GROUP, NodeClock, Observer, ProgramEvent,
-    RACK_CONFIG, REMOTE_USER, RuleState, WorldOutput, Zone, layout, pace, remote, testing,
+    ActorId, ApplicationFailure, Engine, GroupOffsets, HOST_CLIENT_ID, HostFiles, NO_GROUP, NodeClock, Observer,
+    ProgramEvent, RACK_CONFIG, REMOTE_USER, RuleState, WorldOutput, Zone, layout, pace, remote, testing,
 };
 pub use shore_wire::compress::Codec;
 pub use snapshot::Snapshot;

@@ -18,7 +18,8 @@ use super::record_text;
 /// More topics would push the offsets out of sight.
 const MAX_TOPICS: usize = 4;
 
-pub fn overview(ui: &Ui, clusters: &Clusters) -> Html {
+/// The figures count the records of the whole run, so they are incomplete while a reload rebuilds the history.
+pub fn overview(ui: &Ui, clusters: &Clusters, is_rebuilding: bool) -> Html {
     html! {
         <div class="clusters">
             <div class="sites">
@@ -27,8 +28,12 @@ pub fn overview(ui: &Ui, clusters: &Clusters) -> Html {
                 { site(ui, clusters, Side::Second) }
             </div>
             <div class="consequences">
-                { offsets::tables(ui, clusters) }
-                { ui.guide.shows(Control::Failover).then(|| offsets::failover(ui, clusters)) }
+                if is_rebuilding {
+                    <p class="card offsets muted">{ "The offsets appear when the history has been rebuilt." }</p>
+                } else {
+                    { offsets::tables(ui, clusters) }
+                    { ui.guide.shows(Control::Failover).then(|| offsets::failover(ui, clusters)) }
+                }
             </div>
         </div>
     }
@@ -172,7 +177,9 @@ fn mirror_maker(ui: &Ui, clusters: &Clusters) -> Html {
                     </button>
                 }
             </header>
-            <ul data-anchor="mirror:connectors">{ for shown.map(|it| connector(clusters, it)) }</ul>
+            <ul class={classes!(clusters.link.is_cut.then_some("cut"))} data-anchor="mirror:connectors">
+                { for shown.map(|it| connector(clusters, it)) }
+            </ul>
             if clusters.connectors.is_empty() && is_running {
                 <p class="small muted">{ "Starting" }</p>
             } else if clusters.connectors.is_empty() {

@@ -28,13 +28,15 @@ pub fn tables(ui: &Ui, clusters: &Clusters) -> Html {
 fn table(ui: &Ui, clusters: &Clusters, topic: &MirroredTopic, group: Option<&MirroredGroup>) -> Html {
     let [source, target] = [topic.source, topic.source.other()].map(|side| &clusters.site(side).name);
     let has_moved = group.is_some_and(|group| group.has_moved);
-    let has_skipped = group.is_some_and(|group| group.skipped() > 0);
+    // In a lesson, the forecast would answer the question that the learner is asked.
+    let counted = group.filter(|_| has_moved || !ui.guide.is_limited);
+    let has_skipped = counted.is_some_and(|group| group.skipped() > 0);
     let uncopied = if clusters.is_lost(topic.source) { "Never copied" } else { "Not copied yet" };
     let mut heads =
         vec!["Partition".to_owned(), format!("End in {source}"), format!("End in {target}"), uncopied.into()];
     if group.is_some() {
         heads.extend([format!("Committed in {source}"), format!("Translated for {target}")]);
-        heads.push(if has_moved { "Handled twice" } else { "Would be read again" }.into());
+        heads.extend(counted.map(|_| if has_moved { "Handled twice" } else { "Would be read again" }.into()));
         heads.extend(has_skipped.then(|| if has_moved { "Skipped" } else { "Would be skipped" }.into()));
     }
     let number = |number: Option<i64>| html! { <td>{ number.map_or("none".to_owned(), text::format_number) }</td> };
@@ -52,7 +54,13 @@ fn table(ui: &Ui, clusters: &Clusters, topic: &MirroredTopic, group: Option<&Mir
         let mut cells = vec![number(Some(partition.source_end)), number(Some(partition.copy_end))];
         cells.push(tally(partition.uncopied));
         if let Some(progress) = group.map(|group| &group.partitions[index]) {
-            cells.extend([number(progress.committed), number(progress.translated), tally(progress.repeated)]);
+            cells.push(if topic.knows_commits {
+                number(progress.committed)
+            } else {
+                html! { <td>{ "unknown" }</td> }
+            });
+            cells.push(number(progress.translated));
+            cells.extend(counted.map(|_| tally(progress.repeated)));
             cells.extend(has_skipped.then(|| tally(progress.skipped)));
         }
         html! { <tr><td class="mono">{ text::partition(&topic.name, partition.index) }</td><>{ for cells }</></tr> }
@@ -72,8 +80,10 @@ fn table(ui: &Ui, clusters: &Clusters, topic: &MirroredTopic, group: Option<&Mir
                     <tr>
                         <td colspan="3">{ "Total" }</td>
                         { number(Some(topic.uncopied())) }
-                        if let Some(group) = group {
+                        if group.is_some() {
                             <td colspan="2"></td>
+                        }
+                        if let Some(group) = counted {
                             { number(Some(group.repeated())) }
                             { has_skipped.then(|| number(Some(group.skipped()))) }
                         }

@@ -27,7 +27,7 @@ pub fn zone_head(ui: &Ui, site: &Site, zone: &Zone, now_micros: u64) -> Html {
         <header>
             <h3 title={zone.name.clone()}>{ format!("Zone {}", zone.name) }</h3>
             if let Some(state) = state { <p class="small failing">{ state }</p> }
-            <div class="group">{ zone_buttons(ui, site, zone, "button plain slim") }</div>
+            <div class="group">{ zone_buttons(ui, site, zone, "button slim") }</div>
             if ui.guide.shows(Control::Controllers) {
                 <div class="zone-controllers">{ for site.controllers.iter().map(|node| controller(ui, node)) }</div>
             }

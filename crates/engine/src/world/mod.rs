@@ -15,11 +15,12 @@ mod security;
 mod shutdown;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::rc::Rc;
 
 use bytes::Bytes;
 use shore_app::HttpResponse;
 use shore_app::external::External;
-use shore_base::{ConnId, Instant, MapValues, NodeId, Random, SmallMap, WallTime};
+use shore_base::{ConnId, Instant, MapValues, NodeId, Random, SmallMap, SmallSort, WallTime};
 use shore_broker::{Input, Node, NodeConfig};
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{StoreCall, StoreOp};
@@ -49,6 +50,9 @@ use shore_wire::security::acl::{Acl, smallest_set};
 use shutdown::Shutdown;
 
 pub(crate) use http::Sender;
+
+/// Committed offsets by group, topic and partition.
+pub type GroupOffsets = BTreeMap<(Rc<str>, Rc<str>, i32), i64>;
 
 /// The default wall clock: 2026-01-01T00:00:00Z.
 const DEFAULT_WALL: WallTime = WallTime::from_millis(1_767_225_600_000);
@@ -365,6 +369,21 @@ impl Engine {
     /// All nodes that are not down.
     pub fn running_nodes(&self) -> impl Iterator<Item = &Node> {
         self.nodes.values().filter_map(NodeSlot::node)
+    }
+
+    /// The committed offsets of the groups whose coordinators are running.
+    pub fn group_offsets(&self) -> GroupOffsets {
+        let mut groups: Vec<_> = self.running_nodes().flat_map(|node| node.groups()).collect();
+        // A coordinator that is cut off has an old state of the group.
+        groups.small_sort_by_key(|group| {
+            (group.generation, group.offsets.iter().map(|offset| offset.committed_at).max())
+        });
+        let mut offsets = GroupOffsets::new();
+        for group in groups {
+            let key = |topic: &str, partition| ((*group.group).into(), topic.into(), partition);
+            offsets.extend(group.offsets.iter().map(|offset| (key(&offset.topic, offset.partition), offset.offset)));
+        }
+        offsets
     }
 
     /// The `broker.rack` of a node.

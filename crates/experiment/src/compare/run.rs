@@ -394,7 +394,13 @@ fn series_of(ledger: &Ledger, scenario: &Scenario, totals: &[[u64; 2]], step: u6
     ]);
     if scenario.set_up.racks().len() > 1 {
         let rate = |_, traffic: &Traffic| per_second(traffic.zone_bytes(None));
-        all.push(series(Measure::ZoneRate.label(), "Per second", ChartUnit::Bytes, Measure::ZoneRate, &rate));
+        all.push(series(
+            Measure::ZoneRate.label(),
+            "Per second, not scaled",
+            ChartUnit::Bytes,
+            Measure::ZoneRate,
+            &rate,
+        ));
     }
     all
 }

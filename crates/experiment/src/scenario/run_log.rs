@@ -69,7 +69,7 @@ impl RunLog {
             log.steps.clear();
             return;
         }
-        log.set_up.get_or_insert_with(|| SetUp::of(world, &observer.capture(world, false).1));
+        log.set_up.get_or_insert_with(|| SetUp::of(world, observer));
         let at = Duration::from_millis(world.now().since(Instant::ZERO).as_millis() as u64);
         if let Action::Client(name, ClientAction::SetRate { .. }) = action {
             let is_replaced = |last: &mut Step| {

@@ -9,8 +9,7 @@ use shore_sim::{
     Action, AdminAction, ClientAction, ClientSpec, ClusterAction, ConnectAction, ConsumerSpec, GroupAction,
     GroupProtocol, NodeAction, ProducerSpec, ScriptLine, SecurityAction, Value, World, format_script,
 };
-use shore_view::capture::share;
-use shore_view::message::Screen;
+use shore_view::capture::{Observer, share};
 use shore_view::text;
 
 use super::Step;
@@ -35,14 +34,14 @@ impl Default for SetUp {
 }
 
 impl SetUp {
-    /// The set-up of a world with this screen.
-    pub fn of(world: &World, screen: &Screen) -> Self {
+    /// The set-up of a world.
+    pub fn of(world: &World, observer: &Observer) -> Self {
         let mut actions = Vec::from_iter(world.node_config_action());
         actions.extend(world.broker_config_actions());
-        actions.extend(share::content_actions(world, screen));
+        actions.extend(share::content_actions(world, observer));
         // A paused consumer is a fault.
         actions.retain(|action| !matches!(action, Action::Client(_, ClientAction::Pause)));
-        Self { brokers: screen.brokers().count() as i32, actions }
+        Self { brokers: share::broker_count(world), actions }
     }
 
     /// The text of a script with these actions.

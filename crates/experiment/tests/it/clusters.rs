@@ -12,6 +12,7 @@ use shore_history::timeline::{Input, Timeline, Watcher};
 use shore_sim::layout::Layout;
 use shore_sim::{ActorEvent, Event, EventKind, Side, World};
 use shore_view::capture::clusters::{failover_losses, failover_report, mirrored_topics};
+use shore_view::capture::history::EventMarks;
 use shore_view::capture::{Observer, ledger};
 
 const MIRROR: &str = "start-mirror-maker config.clusters=east,west config.east->west.enabled=true \
@@ -210,6 +211,36 @@ fn a_failover_creates_the_topic_like_the_original_even_if_that_is_down() {
         let topic = screen.topic("orders").expect(before);
         assert_eq!((topic.partitions.len(), topic.configs.len()), (2, 1), "{before}");
     }
+}
+
+#[test]
+fn the_offsets_in_a_cluster_that_is_down_are_unknown() {
+    for (actions, expected) in [
+        (["0", "0"], (true, 1)),
+        (["fail-over from=east", "0"], (true, 1)),
+        (["kill-node node=1", "0"], (false, 1)),
+        (["kill-node node=1", "fail-over from=east"], (false, 1)),
+        (["kill-node node=1 cluster=west", "0"], (true, 0)),
+    ] {
+        let mut pair = Pair::start(&[MIRROR, PRODUCER, CONSUMER, "10"]);
+        pair.run(&actions);
+        let topic = &mirrored_topics(pair.0.world())[0];
+        assert_eq!((topic.knows_commits, topic.groups.len()), expected, "{actions:?}");
+    }
+}
+
+#[test]
+fn the_observer_keeps_the_topics_and_the_marks_of_a_second_cluster_that_is_down() {
+    let world = Pair::start(&["create-topic name=local cluster=west", "2"]).0.world().clone();
+    let mut timeline = Timeline::new(world, Observer::default(), u64::MAX, || 0);
+    timeline.advance(timeline.world().now() + Duration::from_secs(1));
+    timeline.input(Input::Act("kill-node node=1 cluster=west".parse().unwrap())).unwrap();
+    timeline.advance(timeline.world().now() + Duration::from_secs(1));
+    assert!(SetUp::of(timeline.world(), timeline.watcher()).script().contains("name=local"));
+    let mut marks = EventMarks::default();
+    marks.record(timeline.watcher());
+    let has_kill = |side| marks.newest(side).iter().any(|mark| &*mark.text == "Broker 1 killed");
+    assert_eq!(Side::BOTH.map(has_kill), [false, true]);
 }
 
 #[test]

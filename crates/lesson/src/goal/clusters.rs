@@ -6,7 +6,7 @@ use shore_view::message::MirroredGroup;
 use super::{ClusterState, Query, Value};
 
 pub(super) fn uncopied(cluster: &ClusterState, query: &Query) -> Value {
-    let topics = mirrored_topics(cluster.world);
+    let topics = mirrored_topics(cluster.both);
     let topic = topics.iter().find(|topic| *topic.name == *query.argument);
     Value::parse(topic.map(|topic| topic.uncopied()))
 }
@@ -17,10 +17,10 @@ pub(super) fn of_group(cluster: &ClusterState, query: &Query, count: fn(&Mirrore
 }
 
 pub(super) fn link(cluster: &ClusterState, _: &Query) -> Value {
-    Value::parse(cluster.world.cluster_link().map(|link| if link.is_cut { "cut" } else { "up" }))
+    Value::parse(cluster.both.cluster_link().map(|link| if link.is_cut { "cut" } else { "up" }))
 }
 
 fn groups(cluster: &ClusterState, query: &Query) -> Vec<MirroredGroup> {
-    let groups = mirrored_topics(cluster.world).into_iter().flat_map(|topic| topic.groups);
+    let groups = mirrored_topics(cluster.both).into_iter().flat_map(|topic| topic.groups);
     groups.filter(|group| *group.id == *query.argument).collect()
 }

@@ -23,7 +23,7 @@ use std::fmt;
 
 use shore_base::{Duration, Instant};
 use shore_history::timeline::CHECK_INTERVAL;
-use shore_sim::{Event, World};
+use shore_sim::{Event, Side, World};
 
 pub use self::facts::{FACTS, Fact, fact_docs};
 pub(crate) use self::history::History;
@@ -70,6 +70,8 @@ pub struct Condition {
     /// The text from which the goals were parsed.
     pub text: String,
     goals: Vec<Goal>,
+    /// The cluster of the facts that name none.
+    side: Side,
     history: History,
     next_check: Instant,
 }
@@ -81,27 +83,27 @@ shore_base::message_error! {
 
 impl Condition {
     /// The world must keep a ledger.
-    pub fn new(text: &str, world: &World) -> Result<Self, ConditionError> {
+    pub fn new(text: &str, world: &World, side: Side) -> Result<Self, ConditionError> {
         let goals = parse_goals(text)
             .map_err(|(_, message)| format!("{message}. A condition looks like this: lag(billing) >= 100"))?;
         let history = History::default();
-        let cluster = ClusterState::new(world, &history);
+        let cluster = ClusterState::of_side(world, side, &history);
         for goal in &goals {
             goal.check_names(&cluster)?;
         }
-        Ok(Self { text: text.to_owned(), goals, history, next_check: world.now() })
+        Ok(Self { text: text.to_owned(), goals, side, history, next_check: world.now() })
     }
 
     /// Whether all goals hold, given the events since the last call. Returns false between two periodic checks.
     pub fn holds(&mut self, world: &World, events: &[Event]) -> bool {
-        for event in events {
+        for event in if self.side == Side::First { events } else { world.second_events() } {
             self.history.observe(event);
         }
         if world.now() < self.next_check {
             return false;
         }
         self.next_check = world.now() + CHECK_INTERVAL;
-        all_hold(&mut self.goals, &ClusterState::new(world, &self.history))
+        all_hold(&mut self.goals, &ClusterState::of_side(world, self.side, &self.history))
     }
 }
 
@@ -161,8 +163,8 @@ impl Goal {
 
 impl Query {
     pub fn evaluate(&self, cluster: &ClusterState) -> Value {
-        match self.option(IN_CLUSTER).and_then(|name| cluster.world.find_cluster(name).ok()) {
-            Some(side) => (self.fact.evaluate)(&ClusterState::new(cluster.world.side(side), cluster.history), self),
+        match self.option(IN_CLUSTER).and_then(|name| cluster.both.find_cluster(name).ok()) {
+            Some(side) => (self.fact.evaluate)(&ClusterState::of_side(cluster.both, side, cluster.history), self),
             None => (self.fact.evaluate)(cluster, self),
         }
     }

@@ -11,8 +11,8 @@ use shore_broker::group::GroupView;
 use shore_broker::view::{LogView, PartitionView, TopicView};
 use shore_ledger::WithLedger;
 use shore_ledger::{Ledger, RecordEntry};
-use shore_sim::World;
 use shore_sim::snapshot::{ActorSnapshot, NodeSnapshot};
+use shore_sim::{Side, World};
 use shore_wire::compress::MAX_DECOMPRESSED;
 
 use super::facts::Argument;
@@ -20,6 +20,8 @@ use super::{History, Query};
 
 pub(crate) struct ClusterState<'a> {
     pub world: &'a World,
+    /// The world of the first cluster, which also has the second one.
+    pub both: &'a World,
     pub ledger: &'a Ledger,
     pub history: &'a History,
     pub nodes: Vec<NodeSnapshot>,
@@ -49,10 +51,14 @@ impl Record<'_> {
 
 impl<'a> ClusterState<'a> {
     pub fn new(world: &'a World, history: &'a History) -> Self {
-        let snapshot = world.snapshot();
+        Self::of_side(world, Side::First, history)
+    }
 
+    pub fn of_side(both: &'a World, side: Side, history: &'a History) -> Self {
+        let world = both.side(side);
+        let snapshot = world.snapshot();
         let ledger = world.ledger().expect("a world with goals keeps a ledger");
-        Self { world, ledger, history, nodes: snapshot.nodes, actors: snapshot.actors, views: OnceCell::new() }
+        Self { world, both, ledger, history, nodes: snapshot.nodes, actors: snapshot.actors, views: OnceCell::new() }
     }
 
     /// The views of the running nodes.
@@ -137,7 +143,7 @@ impl<'a> ClusterState<'a> {
     /// Fails if the argument of a query names nothing in this cluster.
     pub(crate) fn check_argument(&self, query: &Query) -> Result<(), String> {
         if let Some(name) = query.option(super::IN_CLUSTER) {
-            return self.world.find_cluster(name).map(drop).map_err(String::from);
+            return self.both.find_cluster(name).map(drop).map_err(String::from);
         }
         let topics = || self.views().iter().flat_map(|view| &view.topics).map(|topic| topic.name.to_string());
         let groups = || self.groups().map(|group| group.group.to_string());

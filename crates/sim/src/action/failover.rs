@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use shore_base::{Collect, Duration, Instant, SmallSort};
+use shore_base::{Collect, Duration, Instant};
 use shore_broker::view::TopicView;
 use shore_connect::mirror::{MirrorProperties, Policy};
 use shore_engine::action::{ActionError, NodeAction};
-use shore_engine::{AnyAction, Engine, NodeState, Payload};
+use shore_engine::{AnyAction, Engine, GroupOffsets, NodeState, Payload};
 
 use super::admin::newest_view;
 use super::client::add_client;
@@ -17,17 +17,14 @@ use super::{Action, AdminAction, ClientAction};
 use crate::world::{Applications, CONSOLE, Side, World};
 use crate::{ClientSpec, Login};
 
-/// Committed offsets by group, topic and partition.
-pub type GroupOffsets = BTreeMap<(String, String, i32), i64>;
-
 /// The state of a failover, for observers only. The cluster that has taken over keeps it.
 #[derive(Clone)]
 pub struct Failover {
     pub at: Instant,
     /// With the settings that they had in the failed cluster.
     pub clients: Vec<ClientSpec>,
-    /// The offsets in the failed cluster.
-    pub committed: GroupOffsets,
+    /// The offsets in the failed cluster. `None` if it was down already.
+    pub committed: Option<GroupOffsets>,
     /// The offsets that the clients have found in this cluster. `None` until they start.
     pub resumed: Option<GroupOffsets>,
 }
@@ -54,11 +51,6 @@ impl World {
         let Some(mut failover) = old.own_failover().cloned() else { return };
         Rc::make_mut(&mut failover).resumed.get_or_insert_with(|| self.group_offsets());
         Applications::of(self).failover = Some(failover);
-    }
-
-    /// The committed offsets of the groups whose coordinators are running.
-    pub fn group_offsets(&self) -> GroupOffsets {
-        group_offsets(self)
     }
 
     /// How MirrorMaker names the topics that it copies from this cluster.
@@ -89,7 +81,8 @@ impl World {
         let source_topics = topics(source).unwrap_or_default();
         let policy = self.replication_policy(from);
         let moved: Vec<ClientSpec> = clients.iter().map(|it| adapt(it.clone(), &policy, &target_topics)).collect();
-        let failover = Failover { at: self.now(), committed: source.group_offsets(), clients, resumed: None };
+        let committed = source.newest_broker().map(|_| source.group_offsets());
+        let failover = Failover { at: self.now(), committed, clients, resumed: None };
         self.with_side(from, |source| kill_all(source, &failover.clients))?;
         if let Some(second) = &mut self.second {
             second.link.discard(from, |packet| matches!(packet.payload, Payload::Response(_)));
@@ -206,24 +199,12 @@ fn create_topic_like(world: &mut World, name: &str, model: &TopicView) -> Result
     world.act(Action::Admin(AdminAction::create_topic(name, model.partitions.len() as i32, -1, configs))).map(drop)
 }
 
-fn group_offsets(engine: &Engine) -> GroupOffsets {
-    let mut groups: Vec<_> = engine.running_nodes().flat_map(|node| node.groups()).collect();
-    // A coordinator that is cut off has old offsets.
-    groups.small_sort_by_key(|group| group.offsets.iter().map(|offset| offset.committed_at).max());
-    let mut offsets = GroupOffsets::new();
-    for group in groups {
-        let key = |topic: &str, partition| (group.group.to_string(), topic.to_owned(), partition);
-        offsets.extend(group.offsets.iter().map(|offset| (key(&offset.topic, offset.partition), offset.offset)));
-    }
-    offsets
-}
-
 #[derive(Debug)]
 struct StartMovedClients;
 
 impl AnyAction for StartMovedClients {
     fn carry_out(&self, engine: &mut Engine) -> Result<(), ActionError> {
-        let offsets = group_offsets(engine);
+        let offsets = engine.group_offsets();
         let applications = Applications::of(engine);
         if let Some(failover) = &mut applications.failover {
             Rc::make_mut(failover).resumed = Some(offsets);

@@ -39,7 +39,7 @@ pub(crate) use client::Launch;
 pub use cluster::ClusterAction;
 pub(crate) use cluster::ONLY_ON_PAGE;
 pub use connect::ConnectAction;
-pub use failover::{Failover, GroupOffsets};
+pub use failover::Failover;
 pub use group::GroupAction;
 pub use record::RecordSpec;
 pub use record_lines::{RecordLine, RecordsAction};

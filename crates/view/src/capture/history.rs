@@ -4,13 +4,17 @@ use std::rc::Rc;
 
 use shore_base::Instant;
 use shore_ledger::Metrics;
+use shore_sim::Side;
 
 use super::Observer;
 use crate::message::{EventEntry, EventMark};
 
 /// The important events of one branch. Unlike the observer's events, they stay when the clock is rewound.
 #[derive(Clone, Debug, Default)]
-pub struct EventMarks {
+pub struct EventMarks([ClusterMarks; Side::BOTH.len()]);
+
+#[derive(Clone, Debug, Default)]
+struct ClusterMarks {
     /// The newest marks, each with the id of its event.
     marks: Vec<(u64, Rc<EventMark>)>,
     last_event_id: u64,
@@ -24,31 +28,41 @@ const MAX_MARKS: usize = 100;
 impl EventMarks {
     /// Adds the new events at the live end.
     pub fn record(&mut self, observer: &Observer) {
-        let new = observer.events.iter().rev().take_while(|event| event.id > self.last_event_id);
-        let mut marks: Vec<_> = new.filter_map(|event| Some((event.id, Rc::new(mark(event)?)))).collect();
-        marks.reverse();
-        self.marks.append(&mut marks);
-        self.last_event_id = self.last_event_id.max(observer.events.iter().next_back().map_or(0, |event| event.id));
+        for (side, observer) in observer.sides() {
+            let ClusterMarks { marks, last_event_id } = &mut self.0[side as usize];
+            let new = observer.events.iter().rev().take_while(|event| event.id > *last_event_id);
+            let new: Vec<_> = new.filter_map(|event| Some((event.id, Rc::new(mark(event)?)))).collect();
+            marks.extend(new.into_iter().rev());
+            *last_event_id = newest_event_id(observer).max(*last_event_id);
+        }
     }
 
     /// Discards the marks of events that the observer has not seen.
     pub fn truncate(&mut self, observer: &Observer) {
-        let newest = observer.events.iter().next_back().map_or(0, |event| event.id);
-        self.last_event_id = self.last_event_id.min(newest);
-        self.marks.retain(|(event, _)| *event <= self.last_event_id);
+        for (side, ClusterMarks { marks, last_event_id }) in Side::BOTH.into_iter().zip(&mut self.0) {
+            let newest = observer.sides().find(|(it, _)| *it == side).map_or(0, |(_, it)| newest_event_id(it));
+            *last_event_id = newest.min(*last_event_id);
+            marks.retain(|(event, _)| event <= last_event_id);
+        }
     }
 
     /// Drops the marks before a point in time.
     pub fn forget_before(&mut self, micros: u64) {
-        self.marks.retain(|(_, mark)| mark.at_micros >= micros);
-        self.marks.drain(..self.marks.len().saturating_sub(MAX_MARKS));
+        for ClusterMarks { marks, .. } in &mut self.0 {
+            marks.retain(|(_, mark)| mark.at_micros >= micros);
+            marks.drain(..marks.len().saturating_sub(MAX_MARKS));
+        }
     }
 
-    /// The marks that the time bar shows, oldest first.
-    pub fn newest(&self) -> Vec<Rc<EventMark>> {
-        let newest = &self.marks[self.marks.len().saturating_sub(MAX_MARKS)..];
-        newest.iter().map(|(_, mark)| mark.clone()).collect()
+    /// The marks that the time bar shows for a cluster, oldest first.
+    pub fn newest(&self, side: Side) -> Vec<Rc<EventMark>> {
+        let marks = &self.0[side as usize].marks;
+        marks[marks.len().saturating_sub(MAX_MARKS)..].iter().map(|(_, mark)| mark.clone()).collect()
     }
+}
+
+fn newest_event_id(observer: &Observer) -> u64 {
+    observer.events.iter().next_back().map_or(0, |event| event.id)
 }
 
 /// The records per second from `begin` to `end`, in equal buckets.
@@ -117,8 +131,9 @@ mod tests {
             (21, &[7; 6][..], &[0][..]),
             "{throughput:?}"
         );
-        let marks =
-            |activity: &EventMarks| activity.newest().iter().map(|mark| mark.text.to_string()).collect::<Vec<_>>();
+        let marks = |activity: &EventMarks| {
+            activity.newest(Side::First).iter().map(|mark| mark.text.to_string()).collect::<Vec<_>>()
+        };
         assert_eq!(marks(&activity), ["orders created", "Broker 1 killed", "Broker 1 started"]);
         activity.truncate(&before);
         assert_eq!(marks(&activity), ["orders created"]);

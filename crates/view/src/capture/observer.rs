@@ -146,6 +146,11 @@ impl Observer {
         self.second.as_deref().filter(|_| side == Side::Second).unwrap_or(self)
     }
 
+    /// Each cluster with its observer.
+    pub fn sides(&self) -> impl Iterator<Item = (Side, &Self)> {
+        [(Side::First, self)].into_iter().chain(self.second.as_deref().map(|second| (Side::Second, second)))
+    }
+
     fn side_mut(&mut self, side: Side) -> &mut Self {
         match side {
             Side::First => self,

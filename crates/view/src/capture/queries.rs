@@ -171,8 +171,7 @@ fn charts(query: &MetricsQuery, world: &World, last_world: &World, max_points: u
 }
 
 fn shareable(world: &World, observer: &Observer, recording: Option<Recording>) -> Share {
-    let screen = observer.capture(world, true).1;
-    share(recording, screen.brokers().count() as i32, share::script(world, &screen))
+    share(recording, share::broker_count(world), share::script(world, observer))
 }
 
 /// The links to a run, and to a new cluster with this script.

@@ -5,7 +5,7 @@ use shore_history::faults::fault_actions;
 use shore_sim::{Action, AdminAction, ClientSpec, ClusterAction, Replicas, ScriptLine, Side, World, format_script};
 
 use super::{Observer, security};
-use crate::message::{Partition, Screen, Topic};
+use crate::message::{Partition, Topic};
 
 /// Faults are injected after the clients have started.
 const FAULT_DELAY: Duration = Duration::from_secs(5);
@@ -14,10 +14,10 @@ const FAULT_DELAY: Duration = Duration::from_secs(5);
 const RESTART_TIME: Duration = Duration::from_secs(10);
 
 /// Writes the script for a world. Its first line states its length, for [`is_truncated`].
-pub fn script(world: &World, screen: &Screen) -> String {
+pub fn script(world: &World, observer: &Observer) -> String {
     let racks = world.broker_config_actions().into_iter().map(|action| ScriptLine { at: Duration::ZERO, action });
     let start = if racks.len() == 0 { Duration::ZERO } else { RESTART_TIME };
-    let actions = content_actions(world, screen).into_iter();
+    let actions = content_actions(world, observer).into_iter();
     let configs = world.node_config_action().map(|action| ScriptLine { at: Duration::ZERO, action });
     let setup = configs.into_iter().chain(racks).chain(actions.map(|action| ScriptLine { at: start, action }));
     let faults_of = |(side, own)| fault_actions(own).into_iter().map(move |action| world.address_to(side, action));
@@ -26,14 +26,19 @@ pub fn script(world: &World, screen: &Screen) -> String {
     format!("# {} bytes\n{script}", script.len())
 }
 
+/// The brokers that a cluster needs for [`script`] and [`content_actions`].
+pub fn broker_count(world: &World) -> i32 {
+    world.node_snapshots().iter().filter(|node| node.is_broker).count() as i32
+}
+
 /// The actions that give a cluster with the same brokers the same topics, configs, ACLs and clients, and the same second
-/// cluster. `screen` is that of the first one.
-pub fn content_actions(world: &World, screen: &Screen) -> Vec<Action> {
+/// cluster. The observer also knows the topics of a cluster that is down.
+pub fn content_actions(world: &World, observer: &Observer) -> Vec<Action> {
     let mut actions = world.second_cluster_actions();
-    actions.extend(own_actions(world, screen));
+    actions.extend(own_actions(world, observer));
     if let Some(second) = world.second() {
-        let screen = Observer::for_existing_cluster(second).capture(second, false).1;
-        let of_second = second.broker_config_actions().into_iter().chain(own_actions(second, &screen));
+        let of_second =
+            second.broker_config_actions().into_iter().chain(own_actions(second, observer.side(Side::Second)));
         actions.extend(of_second.map(|action| world.address_to(Side::Second, action)));
     }
     let mirror_maker = world.mirror_properties().map(|config| ClusterAction::StartMirrorMaker { config });
@@ -41,7 +46,8 @@ pub fn content_actions(world: &World, screen: &Screen) -> Vec<Action> {
     actions
 }
 
-fn own_actions(world: &World, screen: &Screen) -> Vec<Action> {
+fn own_actions(world: &World, observer: &Observer) -> Vec<Action> {
+    let (_, screen) = observer.capture(world, false);
     let is_mirror_maker = |action: &Action| matches!(action, Action::Add(ClientSpec::Worker(it)) if it.flow.is_some());
     let topics = screen.topics.iter().filter(|topic| !topic.internal).flat_map(|topic| topic_actions(topic));
     topics
@@ -100,7 +106,7 @@ mod tests {
             world.start(&parse_script(text).expect("a script"), |_, _| {}).expect("the script runs");
             world
         };
-        let script_of = |world: &World| script(world, &Observer::for_existing_cluster(world).capture(world, true).1);
+        let script_of = |world: &World| script(world, &Observer::for_existing_cluster(world));
         let script = script_of(&start_world(text));
         let lines: Vec<&str> =
             script.lines().skip(1).map(|line| line.split(" rate").next().unwrap_or_default()).collect();

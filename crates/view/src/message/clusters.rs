@@ -81,8 +81,10 @@ pub struct MirroredTopic {
     pub partitions: Vec<MirroredPartition>,
     /// The age of the oldest record that is not copied yet.
     pub lag_micros: Option<u64>,
-    /// The groups that read it in the source.
+    /// The groups that read it in the source. Empty while the target is down, because their offsets there are unknown.
     pub groups: Vec<MirroredGroup>,
+    /// False if the source is down, or was so before the failover.
+    pub knows_commits: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

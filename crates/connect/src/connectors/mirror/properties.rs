@@ -82,7 +82,10 @@ impl<'a> MirrorProperties<'a> {
             used.insert(format!("{flow}.enabled"));
             used.extend(self.worker_entries(&flow).into_values().map(|(_, key)| key));
             for name in [SOURCE_CONNECTOR, CHECKPOINT_CONNECTOR, HEARTBEAT_CONNECTOR] {
-                used.extend(self.used_entries(&flow, name).into_values().map(|(_, key)| key));
+                let mut entries = self.used_entries(&flow, name);
+                // Each connector has one task.
+                entries.remove("tasks.max");
+                used.extend(entries.into_values().map(|(_, key)| key));
             }
         }
         let is_overridden = |key: &str| used.iter().any(|it| it.contains("->") && it.ends_with(&format!(".{key}")));

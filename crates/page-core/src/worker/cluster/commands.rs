@@ -120,9 +120,7 @@ impl Inner {
     }
 
     fn run_until(&mut self, goals: &str) -> Result<(), String> {
-        // Only the first world knows the names of both clusters.
-        let side = if goals.contains("cluster=") { Side::First } else { self.side() };
-        self.until = Some((side, Condition::new(goals, self.timeline.world().side(side))?));
+        self.until = Some(Condition::new(goals, self.timeline.world(), self.side())?);
         self.is_paused = false;
         self.release_clock();
         self.handle_events(&[], false);

@@ -88,7 +88,7 @@ struct Inner {
     /// The page does not show this cluster, so its clock is stopped.
     is_suspended: bool,
     /// The cluster runs at full speed until these goals are reached.
-    until: Option<(Side, Condition)>,
+    until: Option<Condition>,
     /// The cluster was running before the user rewound, so resume it at the live end.
     resumes_at_end: bool,
     mirror: Mirror,
@@ -531,12 +531,7 @@ impl Inner {
 
     /// Processes the world's events. `is_at_end` is false during a replay.
     fn handle_events(&mut self, events: &[Event], is_at_end: bool) {
-        let world = self.timeline.world();
-        let holds = |(side, until): &mut (Side, Condition)| match side {
-            Side::First => until.holds(world, events),
-            Side::Second => until.holds(world.side(Side::Second), world.second_events()),
-        };
-        if let Some((_, until)) = self.until.take_if(holds) {
+        if let Some(until) = self.until.take_if(|until| until.holds(self.timeline.world(), events)) {
             self.is_paused = true;
             self.respond(0, Ok(format!("Paused, because {}", until.text)));
         }
@@ -601,7 +596,7 @@ impl Inner {
             branch,
             branches: timeline.branches().into_iter().map(summary).collect(),
             throughput: throughput(ledger(timeline.last_world().side(self.side())).metrics(), begin, end),
-            marks: self.marks.get(&branch).map(EventMarks::newest).unwrap_or_default(),
+            marks: self.marks.get(&branch).map(|marks| marks.newest(self.side())).unwrap_or_default(),
         }
     }
 }

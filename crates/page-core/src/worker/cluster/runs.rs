@@ -117,13 +117,12 @@ impl Inner {
             if self.journal.read(RESTART_FILE).unwrap_or_default() != status {
                 self.journal.write(RESTART_FILE, status.to_owned());
             }
-            self.journal.describe(world, log.to_text(|| SetUp::of(world, observer.last_screen())));
+            self.journal.describe(world, log.to_text(|| SetUp::of(world, observer)));
         }
     }
 
     fn shown_set_up(&self) -> SetUp {
-        let world = self.timeline.world();
-        SetUp::of(world, &self.timeline.watcher().observer.capture(world, false).1)
+        SetUp::of(self.timeline.world(), &self.timeline.watcher().observer)
     }
 
     /// Returns the recording if the run cannot begin in this project.

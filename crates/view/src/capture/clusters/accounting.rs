@@ -86,8 +86,9 @@ struct Direction<'a> {
     /// The simulated clients of the source: the current ones, or those that have failed over.
     clients: Vec<ClientSpec>,
     has_failed_over: bool,
-    committed: GroupOffsets,
-    translated: GroupOffsets,
+    /// Nobody can read the offsets in a cluster that is down.
+    committed: Option<GroupOffsets>,
+    translated: Option<GroupOffsets>,
 }
 
 /// A partition of the source.
@@ -107,13 +108,14 @@ fn topics_from(world: &World, side: Side, failover: Option<&Failover>) -> Vec<Mi
         return Vec::new();
     }
     let running = || source.actors().filter_map(|(_, actor)| ClientSpec::of_actor(actor)).collect();
+    let offsets_of = |cluster: &World| cluster.newest_broker().map(|_| cluster.group_offsets());
     let direction = Direction {
         source: ledger(source),
         target: ledger(target),
         clients: failover.map_or_else(running, |failover| failover.clients.clone()),
         has_failed_over: failover.is_some(),
-        committed: failover.map_or_else(|| source.group_offsets(), |failover| failover.committed.clone()),
-        translated: failover.and_then(|failover| failover.resumed.clone()).unwrap_or_else(|| target.group_offsets()),
+        committed: failover.map_or_else(|| offsets_of(source), |failover| failover.committed.clone()),
+        translated: failover.and_then(|failover| failover.resumed.clone()).or_else(|| offsets_of(target)),
     };
     let topic = |partitions: &[Mirrored]| {
         let rows: Vec<_> = partitions.iter().map(|it| direction.partition(*it)).collect::<Option<_>>()?;
@@ -124,7 +126,8 @@ fn topics_from(world: &World, side: Side, failover: Option<&Failover>) -> Vec<Mi
             copy: partitions[0].copies.topic.clone(),
             lag_micros: oldest.map(|entry| world.now().since(entry.sent_at).as_micros() as u64).max(),
             partitions: rows,
-            groups: direction.groups(partitions),
+            groups: if direction.translated.is_some() { direction.groups(partitions) } else { Vec::new() },
+            knows_commits: direction.committed.is_some(),
         })
     };
     partitions.chunk_by(|one, other| one.topic == other.topic).filter_map(topic).collect()
@@ -154,22 +157,25 @@ impl Direction<'_> {
             ClientSpec::Consumer(spec) if spec.topics.iter().any(|name| name == topic) => Some(spec),
             _ => None,
         });
-        let with_offsets = self.committed.keys().filter(|(_, name, _)| name == topic).map(|(group, ..)| group);
-        let names = consumers.clone().map(|spec| &spec.group).chain(with_offsets).collect_set();
-        let group = |name: &String| {
-            let consumer = consumers.clone().find(|spec| spec.group == *name);
+        let commits = self.committed.iter().flat_map(GroupOffsets::keys);
+        let with_offsets = commits.filter(|(_, name, _)| **name == *topic).map(|(group, ..)| &**group);
+        let names = consumers.clone().map(|spec| spec.group.as_str()).chain(with_offsets).collect_set();
+        let group = |name: &str| {
+            let consumer = consumers.clone().find(|spec| spec.group == name);
             let starts_at_end =
                 consumer.is_some_and(|spec| spec.reset == OffsetReset::Latest || spec.protocol == GroupProtocol::Share);
             let has_moved = self.has_failed_over && self.clients.iter().any(|client| client.group() == Some(name));
             let progress = partitions.iter().map(|at| self.progress(name, *at, starts_at_end, has_moved));
-            MirroredGroup { id: name.as_str().into(), has_moved, partitions: progress.collect() }
+            MirroredGroup { id: name.into(), has_moved, partitions: progress.collect() }
         };
         names.into_iter().filter(|name| !name.starts_with("console-consumer-")).map(group).collect()
     }
 
     fn progress(&self, group: &str, at: Mirrored, starts_at_end: bool, has_moved: bool) -> GroupProgress {
         let Mirrored { topic, index, copies } = at;
-        let offset = |offsets: &GroupOffsets, topic: &str| offsets.get(&(group.into(), topic.into(), index)).copied();
+        let offset = |offsets: &Option<GroupOffsets>, topic: &str| {
+            offsets.as_ref()?.get(&(group.into(), topic.into(), index)).copied()
+        };
         let committed = offset(&self.committed, topic);
         let translated = offset(&self.translated, &copies.topic);
         let handled = self.source.handled(group, topic, index).cloned().unwrap_or_default();

@@ -116,9 +116,9 @@ fn clients(both: &World, side: Side) -> Vec<SiteClient> {
     }
     let mut clients: Vec<SiteClient> = clients.into_values().collect();
     for (group, ..) in world.group_offsets().keys() {
-        if !group.starts_with("console-consumer-") && !clients.iter().any(|it| it.is_group && *it.name == **group) {
+        if !group.starts_with("console-consumer-") && !clients.iter().any(|it| it.is_group && it.name == *group) {
             let status = "Has offsets, but no simulated members".to_owned();
-            clients.push(SiteClient { name: group.as_str().into(), is_group: true, is_running: false, status });
+            clients.push(SiteClient { name: group.clone(), is_group: true, is_running: false, status });
         }
     }
     clients
@@ -138,7 +138,7 @@ fn connectors(world: &World, source: Side, outage: Option<String>, topics: &[Mir
             (CHECKPOINT_CONNECTOR, Some(at)) => {
                 format!("Translated the offsets {} s ago", world.now().since(at).as_secs())
             }
-            (CHECKPOINT_CONNECTOR, None) => "Has not translated any offsets yet".to_owned(),
+            (CHECKPOINT_CONNECTOR, None) => "Has translated no offsets since its start".to_owned(),
             _ => continue,
         };
         let problem = match connector.state() {
