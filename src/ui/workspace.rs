@@ -101,7 +101,7 @@ fn splitter(pane: &'static str, orientation: &'static str, is_shown: bool) -> Ht
 fn main_region(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
     let (label, class, content) = match &props.view {
         PageView::Cluster if app.shows_comparison() => {
-            return html! { <CompareView key="Compare" state={app.compare.clone()} pricing={app.pricing} /> };
+            return html! { <CompareView key="Compare" state={app.compare.clone()} /> };
         }
         PageView::Cluster => ("Cluster", "stage-region", stage(ui, props, app, motion)),
         PageView::Topics => ("Topics", "topics-region", topics(app, None)),

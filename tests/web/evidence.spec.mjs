@@ -228,6 +228,7 @@ test('a partition is reassigned, and gets its preferred leader', { tag: '@long' 
     .getByRole('checkbox', { name: `Broker ${removed}` })
     .uncheck();
   await dialog(page).getByLabel('Preferred leader').selectOption(`${preferred}`);
+  assert.match(await dialog(page).locator('.command').innerText(), /move\.json\nkafka-reassign/);
   await fill(page, {}, 'Reassign');
   await page.getByRole('group', { name: `orders-0 on broker ${removed}` }).waitFor({ state: 'detached' });
   await panel(page).getByRole('button', { name: 'Elect the preferred leader' }).click();

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use bytes::{Buf, Bytes, BytesMut};
 use shore_app::external::External;
-use shore_app::{ClientId, ClientOutput, Clients, Environment, HttpRequest, HttpResponse};
+use shore_app::{ClientId, ClientOutput, Clients, Environment, HttpRequest, HttpResponse, OtherCluster};
 use shore_base::{Duration, Instant};
 use shore_client::{AnyClient, AnyEvent, Input, ReportKind, ReportLevel};
 use shore_registry::RegistryClient;
@@ -316,9 +316,16 @@ impl Process {
             let brokers = &self.io.environment.client.bootstrap;
             if is_first && hint.is_none() && report.node.is_none_or(|node| node < 0) && !brokers.is_empty() {
                 let all = java::join(brokers.iter().map(|(host, port)| format!("{host}:{port}")), ",");
-                self.io.print_hint(&format!(
-                    "No broker is running at {address}. Press Ctrl+C, and use --bootstrap-server {all}"
-                ));
+                let is_at_address = |other: &&OtherCluster| {
+                    other.client.bootstrap.iter().any(|(host, port)| format!("{host}:{port}") == address)
+                };
+                let advice = match self.io.environment.other_cluster.as_ref().filter(is_at_address) {
+                    Some(_) => format!("The broker at {address} is down, or the link between the clusters is cut."),
+                    None => {
+                        format!("No broker is running at {address}. Press Ctrl+C, and use --bootstrap-server {all}")
+                    }
+                };
+                self.io.print_hint(&advice);
             }
         }
     }

@@ -16,7 +16,9 @@ use super::elements::slim_button;
 use super::record_text;
 
 /// More topics would push the offsets out of sight.
-const MAX_TOPICS: usize = 4;
+const MAX_TOPICS: usize = 6;
+/// With more topics in a cluster, the cards have no room for records.
+const MAX_TOPICS_WITH_RECORDS: usize = 2;
 
 /// The figures count the records of the whole run, so they are incomplete while a reload rebuilds the history.
 pub fn overview(ui: &Ui, clusters: &Clusters, is_rebuilding: bool) -> Html {
@@ -107,7 +109,11 @@ fn site(ui: &Ui, clusters: &Clusters, side: Side) -> Html {
 
 fn topic(ui: &Ui, clusters: &Clusters, side: Side, topic: &SiteTopic) -> Html {
     let mirrored = clusters.topics.iter().find(|it| it.source == side && it.name == topic.name);
-    let lost = mirrored.filter(|_| clusters.is_lost(side)).map_or(0, |it| it.uncopied());
+    let unmirrored = clusters.unmirrored.iter().find(|it| it.source == side && it.name == topic.name);
+    let uncopied = mirrored.map_or(0, |it| it.uncopied()) + unmirrored.map_or(0, |it| it.records);
+    let lost = if clusters.is_lost(side) { uncopied } else { 0 };
+    let is_crowded = clusters.sites.iter().any(|site| site.topics.len() > MAX_TOPICS_WITH_RECORDS);
+    let shows_records = !is_crowded || ui.guide.is_limited;
     let record = |record: &SiteRecord| {
         let state = match (record.awaits_copy, record.is_aborted) {
             (true, _) if clusters.is_lost(side) => "never-copied",
@@ -140,8 +146,10 @@ fn topic(ui: &Ui, clusters: &Clusters, side: Side, topic: &SiteTopic) -> Html {
                     <small>{ if topic.is_copy { "Copy" } else { "Topic" } }</small>
                 }
             </header>
-            <ol>{ for topic.lanes.iter().enumerate().map(lane) }</ol>
-            if topic.partitions > topic.lanes.len() {
+            if shows_records {
+                <ol>{ for topic.lanes.iter().enumerate().map(lane) }</ol>
+            }
+            if shows_records && topic.partitions > topic.lanes.len() {
                 <p>{ text::count(topic.partitions - topic.lanes.len(), "more partition") }</p>
             }
         </div>
@@ -150,7 +158,8 @@ fn topic(ui: &Ui, clusters: &Clusters, side: Side, topic: &SiteTopic) -> Html {
 
 fn client(client: &SiteClient) -> Html {
     html! {
-        <li class={classes!("card", "flow-node", (!client.is_running).then_some("absent"))}>
+        <li class={classes!("card", "flow-node", (!client.is_running).then_some("absent"))}
+            title={format!("{}: {}", client.name, client.status)}>
             <header>
                 <i class={classes!("dot", if client.is_running { "on" } else { "off" })}></i>
                 <b>{ client.name.clone() }</b>

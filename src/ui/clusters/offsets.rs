@@ -2,7 +2,7 @@
 
 use shore_page::protocol::Command;
 use shore_sim::{Action, ClusterAction};
-use shore_view::message::{Clusters, FailoverReport, MirroredGroup, MirroredTopic, Side, Tally};
+use shore_view::message::{Clusters, FailoverReport, MirroredGroup, MirroredPartition, MirroredTopic, Side, Tally};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -32,39 +32,36 @@ fn table(ui: &Ui, clusters: &Clusters, topic: &MirroredTopic, group: Option<&Mir
     let counted = group.filter(|_| has_moved || !ui.guide.is_limited);
     let has_skipped = counted.is_some_and(|group| group.skipped() > 0);
     let uncopied = if clusters.is_lost(topic.source) { "Never copied" } else { "Not copied yet" };
-    let mut heads =
-        vec!["Partition".to_owned(), format!("End in {source}"), format!("End in {target}"), uncopied.into()];
+    let mut heads = vec![format!("End in {source}"), format!("End in {target}"), uncopied.into()];
     if group.is_some() {
         heads.extend([format!("Committed in {source}"), format!("Translated for {target}")]);
         heads.extend(counted.map(|_| if has_moved { "Handled twice" } else { "Would be read again" }.into()));
         heads.extend(has_skipped.then(|| if has_moved { "Skipped" } else { "Would be skipped" }.into()));
     }
-    let number = |number: Option<i64>| html! { <td>{ number.map_or("none".to_owned(), text::format_number) }</td> };
+    let number = |number: Option<i64>| Html::from(number.map_or("none".to_owned(), text::format_number));
     let tally = |tally: Tally| match tally.first {
         Some(id) => html! {
-            <td>
-                <button class="button plain slim" title="Show the history of the first one"
-                    onclick={on_select_record(ui, topic.source, id)}>{ text::format_number(tally.count) }</button>
-            </td>
+            <button class="button plain slim" title="Show the history of the first one"
+                onclick={on_select_record(ui, topic.source, id)}>{ text::format_number(tally.count) }</button>
         },
         None => number(Some(tally.count)),
     };
-    let row = |index: usize| {
-        let partition = &topic.partitions[index];
+    let partition_row = |(index, partition): (usize, &MirroredPartition)| {
         let mut cells = vec![number(Some(partition.source_end)), number(Some(partition.copy_end))];
         cells.push(tally(partition.uncopied));
         if let Some(progress) = group.map(|group| &group.partitions[index]) {
-            cells.push(if topic.knows_commits {
-                number(progress.committed)
-            } else {
-                html! { <td>{ "unknown" }</td> }
-            });
+            cells.push(if topic.knows_commits { number(progress.committed) } else { "unknown".into() });
             cells.push(number(progress.translated));
             cells.extend(counted.map(|_| tally(progress.repeated)));
             cells.extend(has_skipped.then(|| tally(progress.skipped)));
         }
-        html! { <tr><td class="mono">{ text::partition(&topic.name, partition.index) }</td><>{ for cells }</></tr> }
+        let name = html! { <span class="mono">{ text::partition(&topic.name, partition.index) }</span> };
+        row(name, &heads, cells.into_iter().map(Some).collect())
     };
+    let mut totals = vec![None, None, Some(number(Some(topic.uncopied())))];
+    totals.extend(group.iter().flat_map(|_| [None, None]));
+    totals.extend(counted.map(|group| Some(number(Some(group.repeated())))));
+    totals.extend(counted.filter(|_| has_skipped).map(|group| Some(number(Some(group.skipped())))));
     let title = match group {
         Some(group) => format!("Offsets of {} and {}", topic.name, group.id),
         None => format!("Offsets of {}", topic.name),
@@ -73,25 +70,26 @@ fn table(ui: &Ui, clusters: &Clusters, topic: &MirroredTopic, group: Option<&Mir
     html! {
         <table class="table">
             <caption><b>{ title }</b><small>{ subtitle }</small></caption>
-            <thead><tr>{ for heads.into_iter().map(|head| html! { <th scope="col">{ head }</th> }) }</tr></thead>
-            <tbody>{ for (0..topic.partitions.len()).map(row) }</tbody>
+            <thead>
+                <tr>
+                    <th scope="col">{ "Partition" }</th>
+                    <>{ for heads.iter().map(|head| html! { <th scope="col">{ head }</th> }) }</>
+                </tr>
+            </thead>
+            <tbody>{ for topic.partitions.iter().enumerate().map(partition_row) }</tbody>
             if topic.partitions.len() > 1 {
-                <tfoot>
-                    <tr>
-                        <td colspan="3">{ "Total" }</td>
-                        { number(Some(topic.uncopied())) }
-                        if group.is_some() {
-                            <td colspan="2"></td>
-                        }
-                        if let Some(group) = counted {
-                            { number(Some(group.repeated())) }
-                            { has_skipped.then(|| number(Some(group.skipped()))) }
-                        }
-                    </tr>
-                </tfoot>
+                <tfoot>{ row("Total".into(), &heads, totals) }</tfoot>
             }
         </table>
     }
+}
+
+/// A narrow stage has no room for the columns, so it shows each value below its label.
+fn row(name: Html, heads: &[String], values: Vec<Option<Html>>) -> Html {
+    let cell = |(head, value): (&String, Option<Html>)| {
+        html! { <td data-label={value.is_some().then(|| head.clone())}>{ value }</td> }
+    };
+    html! { <tr><td>{ name }</td><>{ for heads.iter().zip(values).map(cell) }</></tr> }
 }
 
 pub fn failover(ui: &Ui, clusters: &Clusters) -> Html {
@@ -116,6 +114,10 @@ fn forecast(ui: &Ui, clusters: &Clusters) -> Html {
             <p>{ about }</p>
             if !copies_from(from) {
                 <p class="small warning">{ format!("No records have been copied to {target}.") }</p>
+            } else if let Some((records, topics)) = unmirrored(clusters, from) {
+                <p class="small warning">
+                    { format!("MirrorMaker does not copy {topics}, so {records} would stay behind.") }
+                </p>
             }
             <footer>
                 <button class="button primary" data-anchor="control:failover" onclick={on_fail_over(ui, source)}>
@@ -159,6 +161,11 @@ fn results(ui: &Ui, clusters: &Clusters, report: FailoverReport) -> Html {
                 { (report.skipped > 0).then(|| figure("bad", "Skipped", report.skipped)) }
             </dl>
             <p class="small muted">{ about }{ " The numbers in the table open the history of a record." }</p>
+            if let Some((records, topics)) = unmirrored(clusters, report.from) {
+                <p class="small warning">
+                    { format!("This includes {records} of {topics}, which MirrorMaker does not copy.") }
+                </p>
+            }
             if !ui.guide.is_limited && !report.is_down && !is_copied_back {
                 <p class="small warning">{ warning }</p>
             }
@@ -174,6 +181,14 @@ fn results(ui: &Ui, clusters: &Clusters, report: FailoverReport) -> Html {
             }
         </>
     }
+}
+
+/// The number of records that no table counts, and the names of their topics.
+fn unmirrored(clusters: &Clusters, source: Side) -> Option<(String, String)> {
+    let topics = clusters.unmirrored.iter().filter(|topic| topic.source == source);
+    let records: i64 = topics.clone().map(|topic| topic.records).sum();
+    let names: Vec<&str> = topics.map(|topic| &*topic.name).collect();
+    (records > 0).then(|| (text::count(records, "record"), names.join(", ")))
 }
 
 fn on_fail_over(ui: &Ui, from: &str) -> Callback<MouseEvent> {

@@ -13,7 +13,7 @@ use shore_experiment::compare::{Comparison, LETTERS, RunResult};
 use shore_page::protocol::{ProjectCommand, Start, ToWorker};
 use shore_page::state::{App, CompareMsg, CompareState, Msg, WorkerState};
 use shore_sim::{Action, ClockAction};
-use shore_view::message::{Pricing, Screen, encode};
+use shore_view::message::{Screen, encode};
 use yew::prelude::*;
 
 use self::plan::Plan;
@@ -24,17 +24,16 @@ use super::icons::{self, icon};
 #[derive(PartialEq, Properties)]
 pub struct CompareProps {
     pub state: Rc<CompareState>,
-    pub pricing: Pricing,
 }
 
 #[component]
-pub fn CompareView(CompareProps { state, pricing }: &CompareProps) -> Html {
+pub fn CompareView(CompareProps { state }: &CompareProps) -> Html {
     let ui = use_ui();
     html! {
         <section class="compare" aria-label="Compare">
             if let Some(comparison) = &state.comparison {
                 <Plan state={state.clone()} comparison={comparison.clone()} />
-                { results(&ui, state, comparison, *pricing) }
+                { results(&ui, state, comparison) }
             } else if let Some(error) = &state.error {
                 <p class="form-error" role="alert">{ format!("This comparison is invalid: {error}.") }</p>
             }

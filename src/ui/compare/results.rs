@@ -5,7 +5,6 @@ use std::rc::Rc;
 use shore_experiment::compare::{Cell, Comparison, Figure, Measure, Row};
 use shore_experiment::report::MODEL;
 use shore_page::state::{CompareMsg, CompareState, Dialog, Msg};
-use shore_view::message::Pricing;
 use web_sys::HtmlSelectElement;
 use yew::prelude::*;
 
@@ -13,10 +12,11 @@ use super::chart::ResultChart;
 use super::plan::sentence;
 use super::{letter, open_run, report};
 use crate::ui::context::Ui;
+use crate::ui::drawer::pricing_fields;
 use crate::ui::icons::{self, icon};
 use crate::ui::projects;
 
-pub fn results(ui: &Ui, state: &Rc<CompareState>, edited: &Rc<Comparison>, pricing: Pricing) -> Html {
+pub fn results(ui: &Ui, state: &Rc<CompareState>, edited: &Rc<Comparison>) -> Html {
     let played = state.played.as_ref().filter(|_| !state.results.runs.is_empty() || state.attempt.is_some());
     let is_outdated = state.is_outdated();
     let caption = match played {
@@ -25,21 +25,23 @@ pub fn results(ui: &Ui, state: &Rc<CompareState>, edited: &Rc<Comparison>, prici
         None => String::new(),
     };
     let mut notes = played.unwrap_or(edited).notes();
-    let cost_note = state.results.cost_note(pricing);
-    notes.extend(cost_note.map(|note| format!("{note} The Metrics tab sets the price and the scale.")));
+    let cost_note = state.results.cost_note(edited.pricing);
+    let has_costs = cost_note.is_some();
+    notes.extend(cost_note);
     html! {
         <section class={classes!("compare-results", is_outdated.then_some("outdated"))} aria-label="Results">
             <header>
                 <h2>{ "Results" }</h2>
                 <span class="muted" role="status">{ caption }</span>
-                { export_buttons(ui, state, played.filter(|_| state.attempt.is_none()), pricing) }
+                { export_buttons(ui, state, played.filter(|_| state.attempt.is_none())) }
             </header>
             if let Some(error) = &state.error { <p class="form-error" role="alert">{ sentence(error) }</p> }
             if state.is_from_other_version {
                 <p class="banner">{ "This link is from another version of kafka-shore, so the results can differ." }</p>
             }
             if let Some(played) = played {
-                { table(ui, state, played, pricing) }
+                { table(ui, state, played) }
+                <div class="compare-pricing">{ has_costs.then(|| pricing_fields(ui, edited.pricing)) }</div>
                 <div class="result-charts">{ for (0..2).map(|slot| chart(ui, state, played, slot)) }</div>
             } else {
                 <p class="empty-list">
@@ -52,13 +54,13 @@ pub fn results(ui: &Ui, state: &Rc<CompareState>, edited: &Rc<Comparison>, prici
     }
 }
 
-fn export_buttons(ui: &Ui, state: &Rc<CompareState>, played: Option<&Rc<Comparison>>, pricing: Pricing) -> Html {
+fn export_buttons(ui: &Ui, state: &Rc<CompareState>, played: Option<&Rc<Comparison>>) -> Html {
     let on_export = |export: fn(&Ui, &shore_experiment::report::Report, Option<&str>)| {
         let state = state.clone();
         let played = played.cloned();
         ui.on_click(move |ui| {
             let Some(played) = &played else { return };
-            let report = state.results.report(played, &projects::title(), state.shown_charts(), pricing);
+            let report = state.results.report(played, &projects::title(), state.shown_charts());
             export(ui, &report, Some(&report::route_of(played).url()));
         })
     };
@@ -79,7 +81,7 @@ fn export_buttons(ui: &Ui, state: &Rc<CompareState>, played: Option<&Rc<Comparis
     }
 }
 
-fn table(ui: &Ui, state: &CompareState, played: &Comparison, pricing: Pricing) -> Html {
+fn table(ui: &Ui, state: &CompareState, played: &Comparison) -> Html {
     let variants = played.variants.len();
     let head = |variant: usize| {
         let done = state.results.runs.iter().filter(|run| run.variant == variant).count();
@@ -106,7 +108,7 @@ fn table(ui: &Ui, state: &CompareState, played: &Comparison, pricing: Pricing) -
         <div class="result-table" tabindex="0" role="group" aria-label="Table of the results">
             <table class={format!("of-{variants}")}>
                 <thead><tr><td></td><>{ for (0..variants).map(head) }</></tr></thead>
-                <tbody>{ for state.results.table(variants, pricing).into_iter().map(row) }</tbody>
+                <tbody>{ for state.results.table(variants, played.pricing).into_iter().map(row) }</tbody>
             </table>
         </div>
     }

@@ -59,11 +59,12 @@ pub fn AssignRacks(props: &RacksProps) -> Html {
             }
             <label class="group small">
                 <input type="checkbox" checked={*has_selector} onchange={on_toggle(&has_selector)} />
-                { "Let consumers fetch from followers (replica.selector.class)" }
+                { "Let consumers that set client.rack fetch from followers (replica.selector.class)" }
             </label>
             <p class="small muted">
                 { "The brokers restart one after the other to read their zone as broker.rack. Controllers and \
-                   clients are spread over the zones too, and their panels move them. " }
+                   numbered clients take turns among the zones, and other clients start in the first. Their panels \
+                   move them. " }
                 { "New topics spread their replicas over the zones. For existing topics, press Spread replicas \
                    afterwards." }
             </p>

@@ -27,6 +27,7 @@ use self::requests::RequestList;
 use self::runs::RunList;
 use self::terminal::TerminalPanes;
 use self::zones::ZoneTraffic;
+pub use self::zones::pricing_fields;
 use super::context::{Ui, use_ui};
 use super::elements::tabindex;
 use super::figure::sequence_diagram;

@@ -100,7 +100,7 @@ fn costs(rates: &ZoneRates, pricing: Pricing) -> Html {
     }
 }
 
-fn pricing_fields(ui: &Ui, pricing: Pricing) -> Html {
+pub fn pricing_fields(ui: &Ui, pricing: Pricing) -> Html {
     let ui = ui.clone();
     let oninput = Callback::from(move |event: InputEvent| {
         let input = event.target_unchecked_into::<HtmlInputElement>();

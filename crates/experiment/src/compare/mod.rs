@@ -13,6 +13,7 @@ use std::fmt;
 use shore_base::Duration;
 use shore_history::recording::VERSION;
 use shore_sim::{Action, ClientAction};
+use shore_view::message::Pricing;
 use shore_view::text;
 
 pub(crate) use self::results::timeouts_note;
@@ -44,6 +45,8 @@ pub struct Comparison {
     pub variants: Vec<String>,
     /// The number of runs of each variant. Run `n` has the seed `n`.
     pub runs: u32,
+    /// Turns the traffic between zones into money. It does not affect the runs.
+    pub pricing: Pricing,
 }
 
 /// What one run of a variant needs.
@@ -57,12 +60,13 @@ pub struct Cost {
 
 impl Default for Comparison {
     fn default() -> Self {
-        Self { scenario: Scenario::default(), variants: vec![String::new(); 2], runs: DEFAULT_RUNS }
+        let variants = vec![String::new(); 2];
+        Self { scenario: Scenario::default(), variants, runs: DEFAULT_RUNS, pricing: Pricing::default() }
     }
 }
 
 impl Comparison {
-    /// Reads the text that `to_string` writes: a [`Scenario`] with the comments `Variant` and `Runs`.
+    /// Reads the text that `to_string` writes: a [`Scenario`] with the comments `Variant`, `Runs` and `Pricing`.
     pub fn parse(text: &str) -> Result<Self, ExperimentError> {
         let mut variants: Vec<String> = comments(text, "Variant").map(str::to_owned).collect();
         if variants.len() > LETTERS.len() {
@@ -71,7 +75,9 @@ impl Comparison {
         variants.resize(variants.len().max(2), String::new());
         let runs = comments(text, "Runs").next().map_or(Some(DEFAULT_RUNS), |runs| runs.parse().ok());
         let runs = runs.filter(|runs| RUN_COUNTS.contains(runs)).ok_or("a variant has 1, 3, 5 or 10 runs")?;
-        Ok(Self { scenario: Scenario::parse(text)?, variants, runs })
+        let pricing = comments(text, "Pricing").next().map_or(Some(Pricing::default()), Pricing::parse);
+        let pricing = pricing.ok_or("the pricing needs the dollars per GB and a scale, as in 0.02 100")?;
+        Ok(Self { scenario: Scenario::parse(text)?, variants, runs, pricing })
     }
 
     /// Whether the text of an example is a comparison.
@@ -165,6 +171,9 @@ impl fmt::Display for Comparison {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for variant in &self.variants {
             writeln!(f, "# Variant: {variant}")?;
+        }
+        if self.pricing != Pricing::default() {
+            writeln!(f, "# Pricing: {}", self.pricing.to_text())?;
         }
         write!(f, "# Runs: {}\n{}", self.runs, self.scenario)
     }

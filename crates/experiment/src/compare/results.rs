@@ -186,7 +186,8 @@ impl Results {
     }
 
     /// The results for a design document.
-    pub fn report(&self, comparison: &Comparison, title: &str, charts: [usize; 2], pricing: Pricing) -> Report {
+    pub fn report(&self, comparison: &Comparison, title: &str, charts: [usize; 2]) -> Report {
+        let pricing = comparison.pricing;
         let variants = comparison.variants.len();
         let heads = (0..variants).map(|variant| format!("{}: {}", LETTERS[variant], comparison.title(variant)));
         let mut table = vec![[self.caption(comparison)].into_iter().chain(heads).collect()];
@@ -259,7 +260,9 @@ impl Comparison {
             notes.push("Kafka can need a few seconds longer to replace a leader.".to_owned());
         }
         if self.scenario.steps.iter().any(|step| fails_over(&step.action())) {
-            notes.push("Records that were never copied from the failed cluster count as lost.".to_owned());
+            notes.push(
+                "Records that were never copied count as lost, also in topics that MirrorMaker leaves out.".to_owned(),
+            );
         }
         if self.scenario.first_outage().is_some() && self.scenario.set_up.racks().len() > 1 {
             notes.push("The traffic between zones is that before the first failure.".to_owned());

@@ -11,7 +11,7 @@ use shore_history::reload::Reload;
 use shore_history::timeline::{Input, Timeline, Watcher};
 use shore_sim::layout::Layout;
 use shore_sim::{ActorEvent, Event, EventKind, Side, World};
-use shore_view::capture::clusters::{failover_losses, failover_report, mirrored_topics};
+use shore_view::capture::clusters::{failover_losses, failover_report, mirrored_topics, unmirrored_topics};
 use shore_view::capture::history::EventMarks;
 use shore_view::capture::{Observer, ledger};
 
@@ -250,6 +250,19 @@ fn without_mirror_maker_a_failover_leaves_all_records_behind() {
 }
 
 #[test]
+fn a_topic_that_is_not_copied_is_named_before_and_after_a_failover() {
+    let mirror = format!("{MIRROR} config.topics=orders");
+    let audit = "add-producer name=auditor topic=audit rate=50 limit=30";
+    let mut pair = Pair::start(&["create-topic name=audit", &mirror, audit, &format!("{PRODUCER} limit=9"), "10"]);
+    for action in ["0", "fail-over from=east"] {
+        pair.run(&[action]);
+        let topics = unmirrored_topics(pair.0.world());
+        assert_eq!(Vec::from_iter(topics.iter().map(|it| (&*it.name, it.records))), [("audit", 30)], "{action}");
+    }
+    assert_eq!(pair.report()[0], 30);
+}
+
+#[test]
 fn a_failover_back_keeps_the_repeats_of_the_first_one() {
     let mut pair = Pair::start(&[MIRROR, PRODUCER, CONSUMER, "10", "fail-over from=east", "15"]);
     let (_, repeats) = failover_losses(pair.0.world());
@@ -285,6 +298,14 @@ fn a_terminal_reaches_the_other_cluster_by_its_name() {
         let (_, output) = text.rsplit_once("--list").unwrap();
         assert!(output.contains(expected) && !output.contains("no broker"), "{host} from {cluster}: {output}");
     }
+}
+
+#[test]
+fn a_terminal_blames_the_link_if_it_cannot_reach_the_other_cluster() {
+    let list = "type line=\"kafka-topics --bootstrap-server west:9092 --list\"";
+    let pair = Pair::start(&["cut-cluster-link", list, "40"]);
+    let text = format!("{:?}", pair.0.world().shell().views()[0].lines);
+    assert!(text.contains("the link between the clusters is cut") && !text.contains("localhost"), "{text}");
 }
 
 #[test]

@@ -66,7 +66,7 @@ fn another_number_of_partitions_keeps_the_placement() {
 fn a_picture_lists_variants_that_are_too_long_for_their_columns() {
     let long = "billing:partition.assignment.strategy=cooperative-sticky, orders:min.insync.replicas=2";
     let variants = format!("# Variant: {long}\n# Variant: acks=1\n# Variant: acks=0\n# Variant:");
-    let picture = Results::default().report(&comparison(&variants), "", [0, 1], Default::default()).to_svg();
+    let picture = Results::default().report(&comparison(&variants), "", [0, 1]).to_svg();
     assert!(picture.contains(&format!(">{long}<")) && picture.contains(">A<"), "{picture}");
 }
 
@@ -163,7 +163,7 @@ fn a_link_gives_the_same_results() {
 #[test]
 fn a_report_has_the_scenario_the_figures_and_the_limits_of_the_model() {
     let comparison = comparison("# Variant: request.timeout.ms=5000\n# Runs: 1\n# Step: 11s isolate of=1\n# End: 13s");
-    let report = play(&comparison).report(&comparison, "<Checkout>", [0, 1], Default::default());
+    let report = play(&comparison).report(&comparison, "<Checkout>", [0, 1]);
     let markdown = report.to_markdown(Some("https://example.org/link"));
     for text in [&markdown, &report.to_svg()] {
         for part in ["Isolate broker 1", "Acknowledged, then lost", "not the CPU", "request.timeout.ms=5000 in A"] {
@@ -241,4 +241,11 @@ fn fetching_from_followers_saves_traffic_between_zones() {
     let results = play_example("fetching from followers");
     let [leaders, followers] = medians(&results, Measure::ZoneRate)[..] else { panic!("two variants") };
     assert!(followers * 10 < leaders * 7, "{followers} and {leaders} bytes/s");
+}
+
+#[test]
+fn a_link_has_the_price_and_the_scale() {
+    let link = comparison("# Pricing: 0.01 100").to_link_text("Checkout");
+    assert_eq!(Comparison::parse(&link).unwrap().pricing.to_text(), "0.01 100");
+    assert!(Comparison::parse(&link.replace("0.01 100", "0.01 0")).is_err());
 }

@@ -144,7 +144,7 @@ fn produce(producer: &ProducerSpec) -> String {
     let command = Tool::new("producer-perf-test")
         .option("topic", &producer.topic)
         .option("num-records", producer.limit.unwrap_or(1_000))
-        .option("record-size", 20)
+        .option("record-size", producer.size.unwrap_or(20))
         .option("throughput", producer.rate.in_1000_seconds() as f64 / 1_000.0)
         .property("acks", producer.acks.code())
         .property("enable.idempotence", producer.is_idempotent())

@@ -6,7 +6,7 @@ use shore_experiment::compare::{Comparison, Results};
 use shore_experiment::scenario::{Scenario, SetUp};
 use shore_history::recording::VERSION;
 use shore_sim::{Action, ClientAction};
-use shore_view::message::{decode, encode};
+use shore_view::message::{Pricing, decode, encode};
 
 use crate::protocol::{CompareUpdate, SavedComparison, SavedResults};
 
@@ -104,9 +104,11 @@ impl CompareState {
     }
 
     /// Takes the set-up of the stage. The run becomes the scenario if the visitor has chosen it, or if there is none.
-    pub(super) fn read_scenario(&mut self, stage: &str, run: &str, is_chosen: bool) {
+    /// A new comparison begins with `pricing`.
+    pub(super) fn read_scenario(&mut self, stage: &str, run: &str, is_chosen: bool, pricing: Pricing) {
         let Ok(mut stage) = Scenario::parse(stage) else { return };
-        let mut comparison = self.comparison.as_deref().cloned().unwrap_or_default();
+        let mut comparison =
+            self.comparison.as_deref().cloned().unwrap_or_else(|| Comparison { pricing, ..Comparison::default() });
         let bursts = stage.clone().of_run().steps;
         stage.set_up.take_bursts();
         if is_chosen || self.comparison.is_none() {
@@ -128,6 +130,13 @@ impl CompareState {
         self.edit(Rc::new(comparison));
         if std::mem::take(&mut self.starts_by_itself) {
             self.update(CompareMsg::Start);
+        }
+    }
+
+    /// The results stay valid, and running workers continue.
+    pub(super) fn set_pricing(&mut self, pricing: Pricing) {
+        for comparison in self.comparison.iter_mut().chain(&mut self.played) {
+            Rc::make_mut(comparison).pricing = pricing;
         }
     }
 

@@ -354,7 +354,10 @@ impl App {
             Msg::Freeze(is_frozen) => next.is_frozen = is_frozen,
             Msg::ShowInternal(shown) => next.show_internal = shown,
             Msg::SetFormats(topic, formats) => Rc::make_mut(&mut next.formats).set(topic, formats),
-            Msg::SetPricing(pricing) => next.pricing = pricing,
+            Msg::SetPricing(pricing) => {
+                next.pricing = pricing;
+                Rc::make_mut(&mut next.compare).set_pricing(pricing);
+            }
             Msg::MarkResent(topic, offsets) => next.mark_resent(&topic, offsets),
             Msg::Notify { text, is_error } => next.notify(text, is_error),
             Msg::OfferUndo { text, store } => {
@@ -407,7 +410,7 @@ impl App {
             }
             ProjectUpdate::Scenario { stage, run, number } => {
                 let compare = Rc::make_mut(&mut self.compare);
-                compare.read_scenario(&stage, &run, number.is_some());
+                compare.read_scenario(&stage, &run, number.is_some(), self.pricing);
                 compare.is_shown |= number.is_some();
             }
         }

@@ -21,6 +21,7 @@ pub struct Clusters {
     pub connectors: Vec<MirrorConnector>,
     pub warnings: Vec<String>,
     pub topics: Vec<MirroredTopic>,
+    pub unmirrored: Vec<UnmirroredTopic>,
     pub failover: Option<FailoverReport>,
 }
 
@@ -85,6 +86,14 @@ pub struct MirroredTopic {
     pub groups: Vec<MirroredGroup>,
     /// False if the source is down, or was so before the failover.
     pub knows_commits: bool,
+}
+
+/// A topic of a simulated producer that is not copied. A failover leaves all its records behind.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct UnmirroredTopic {
+    pub source: Side,
+    pub name: Rc<str>,
+    pub records: i64,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

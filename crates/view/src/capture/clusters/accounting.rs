@@ -9,15 +9,22 @@ use shore_ledger::{Copies, Ledger, OffsetSet, PartitionLedger};
 use shore_sim::{ClientSpec, Failover, GroupOffsets, GroupProtocol, OffsetReset, Side, World};
 
 use crate::capture::ledger;
-use crate::message::{FailoverReport, GroupProgress, MirroredGroup, MirroredPartition, MirroredTopic, Tally};
+use crate::message::{
+    FailoverReport, GroupProgress, MirroredGroup, MirroredPartition, MirroredTopic, Tally, UnmirroredTopic,
+};
 
 /// The topics that are copied in either direction, without those of MirrorMaker itself.
 pub fn mirrored_topics(world: &World) -> Vec<MirroredTopic> {
     if world.second().is_none() {
         return Vec::new();
     }
-    let last_failover = |side| world.failover().filter(|(from, _)| *from == side).map(|(_, failover)| failover);
-    Side::BOTH.into_iter().flat_map(|source| topics_from(world, source, last_failover(source))).collect()
+    Side::BOTH.into_iter().flat_map(|source| topics_from(world, source, last_failover(world, source))).collect()
+}
+
+/// The topics of simulated producers that MirrorMaker has never begun to copy.
+pub fn unmirrored_topics(world: &World) -> Vec<UnmirroredTopic> {
+    let of_side = |(side, cluster)| unmirrored_from(world, side, &clients_of(cluster, last_failover(world, side)));
+    world.sides().flat_map(of_side).collect()
 }
 
 /// The results of the last failover, from the result of [`mirrored_topics`].
@@ -42,25 +49,26 @@ pub fn failover_losses(world: &World) -> (u64, u64) {
 fn report(world: &World, from: Side, failover: &Failover, topics: &[MirroredTopic]) -> FailoverReport {
     let topics = topics.iter().filter(|topic| topic.source == from);
     let groups = topics.clone().flat_map(|topic| &topic.groups).filter(|group| group.has_moved);
+    let unmirrored: i64 = unmirrored_from(world, from, &failover.clients).iter().map(|topic| topic.records).sum();
     FailoverReport {
         from,
         at_micros: failover.at.as_micros(),
         is_down: world.side(from).newest_broker().is_none(),
-        uncopied: topics.map(MirroredTopic::uncopied).sum::<i64>() + unmirrored_records(world, from, failover),
+        uncopied: topics.map(MirroredTopic::uncopied).sum::<i64>() + unmirrored,
         handled_twice: groups.clone().map(MirroredGroup::repeated).sum(),
         skipped: groups.map(MirroredGroup::skipped).sum(),
     }
 }
 
-/// The records in the topics of the moved producers that MirrorMaker has never begun to copy.
-fn unmirrored_records(world: &World, from: Side, failover: &Failover) -> i64 {
+fn unmirrored_from(world: &World, from: Side, clients: &[ClientSpec]) -> Vec<UnmirroredTopic> {
     let [source, target] = [from, from.other()].map(|side| ledger(world.side(side)));
-    let topics = failover.clients.iter().filter_map(|client| match client {
+    let topics = clients.iter().filter_map(|client| match client {
         ClientSpec::Producer(spec) => Some(spec.topic.as_str()),
         _ => None,
     });
-    let mut records = 0;
+    let mut unmirrored = Vec::new();
     for topic in topics.collect_set() {
+        let mut records = 0;
         let is_mirrored = |index| target.copies().any(|(name, partition, _)| **name == *topic && partition == index);
         let logs = (0..).map_while(|index| Some((index, source.partition(topic, index)?)));
         for (index, log) in logs.filter(|(index, _)| !is_mirrored(*index)) {
@@ -71,8 +79,19 @@ fn unmirrored_records(world: &World, from: Side, failover: &Failover) -> i64 {
             let copied: i64 = originals.map(|range| range.end - range.start).sum();
             records += count_records(log, offsets) - copied;
         }
+        unmirrored.extend((records > 0).then(|| UnmirroredTopic { source: from, name: topic.into(), records }));
     }
-    records
+    unmirrored
+}
+
+/// The simulated clients of a cluster: those that the last failover has moved, or else those that run.
+fn clients_of(cluster: &World, failover: Option<&Failover>) -> Vec<ClientSpec> {
+    let running = || cluster.actors().filter_map(|(_, actor)| ClientSpec::of_actor(actor)).collect();
+    failover.map_or_else(running, |failover| failover.clients.clone())
+}
+
+fn last_failover(world: &World, from: Side) -> Option<&Failover> {
+    world.failover().filter(|(side, _)| *side == from).map(|(_, failover)| failover)
 }
 
 fn count_records(log: &PartitionLedger, offsets: Range<i64>) -> i64 {
@@ -107,12 +126,11 @@ fn topics_from(world: &World, side: Side, failover: Option<&Failover>) -> Vec<Mi
     if partitions.is_empty() {
         return Vec::new();
     }
-    let running = || source.actors().filter_map(|(_, actor)| ClientSpec::of_actor(actor)).collect();
     let offsets_of = |cluster: &World| cluster.newest_broker().map(|_| cluster.group_offsets());
     let direction = Direction {
         source: ledger(source),
         target: ledger(target),
-        clients: failover.map_or_else(running, |failover| failover.clients.clone()),
+        clients: clients_of(source, failover),
         has_failed_over: failover.is_some(),
         committed: failover.map_or_else(|| offsets_of(source), |failover| failover.committed.clone()),
         translated: failover.and_then(|failover| failover.resumed.clone()).or_else(|| offsets_of(target)),

@@ -10,7 +10,7 @@ use shore_connect::mirror::{CHECKPOINT_CONNECTOR, MirrorProperties, SOURCE_CONNE
 use shore_sim::snapshot::NodeState;
 use shore_sim::{ClientSpec, Side, World};
 
-pub use self::accounting::{failover_losses, failover_report, mirrored_topics};
+pub use self::accounting::{failover_losses, failover_report, mirrored_topics, unmirrored_topics};
 use super::{Nodes, Observer, ledger, sent};
 use crate::message::{Clusters, MirrorConnector, MirroredTopic, Site, SiteClient, SiteRecord, SiteTopic};
 use crate::text;
@@ -38,6 +38,7 @@ pub(super) fn capture(world: &World, observer: &Observer, shown: Side) -> Option
         warnings: warnings(world),
         failover: failover_report(world, &topics),
         topics,
+        unmirrored: unmirrored_topics(world),
         sites,
     })
 }
@@ -158,7 +159,7 @@ fn describe_copying(topics: &[&MirroredTopic]) -> String {
     let uncopied: i64 = topics.iter().map(|topic| topic.uncopied()).sum();
     match topics.iter().filter_map(|topic| topic.lag_micros).max() {
         _ if topics.is_empty() => "Has found no topic to copy".to_owned(),
-        _ if uncopied == 0 => "All records are copied".to_owned(),
+        _ if uncopied == 0 => format!("Is up to date in {}", text::count(topics.len(), "topic")),
         Some(lag) => format!("{} to copy, the oldest for {}", text::count(uncopied, "record"), text::duration(lag)),
         None => format!("{} to copy", text::count(uncopied, "record")),
     }
