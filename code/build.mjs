@@ -26,7 +26,7 @@ export async function buildEditor(assets) {
       outdir,
       bundle: true,
       minify: true,
-      target: 'es2022',
+      target: 'es2024',
       logLevel: 'warning',
       ...options,
     });
@@ -78,7 +78,7 @@ export async function buildPython(assets) {
     // Pyodide finds some of its classes by name.
     keepNames: true,
     globalName: 'bundle',
-    target: 'es2022',
+    target: 'es2024',
     logLevel: 'error',
     // Pyodide imports these only in Node.
     external: ['node:*', 'ws'],

@@ -76,7 +76,7 @@
       </plugin>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.14.1</version>
+        <version>3.16.0</version>
         <configuration>
           <compilerArgs>
             <!-- Class files of Spring and Kafka name annotations that are missing here. -->
@@ -86,7 +86,7 @@
       </plugin>
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
-        <version>3.5.6</version>
+        <version>3.7.0</version>
         <configuration>
           <!-- The tests use the program in the jar, and keep its copy out of the developer's home. -->
           <argLine>"-Duser.home=${shore.directory}"</argLine>

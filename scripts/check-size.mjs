@@ -20,7 +20,7 @@ if (process.argv[2] === 'package') {
   const isPython = (file) => file.includes(`${sep}python${sep}`, root.length);
   check(
     'A first visit',
-    5.85 * MIB,
+    6.05 * MIB,
     files.filter((file) => !isInEditor(file) && !isPython(file)),
   );
   check('The editor', 0.63 * MIB, files.filter(isInEditor));

@@ -55,7 +55,7 @@ jobs:
       - uses: actions/setup-java@v4
         with:
           distribution: temurin
-          java-version: 17
+          java-version: 25
       - uses: actions/setup-go@v5
         with:
           go-version-file: tests/clients/franz-go/go.mod

@@ -1,4 +1,4 @@
-// The part of the tests that runs in Chromium, because Node 20 has no JSPI. `runtime.mjs` bundles and calls it.
+// The part of the tests that runs in Chromium, as the page's editor does. `runtime.mjs` bundles and calls it.
 import { browser } from '../../js/src/browser.js';
 import { currentCaller } from '../../js/src/caller.js';
 import type { KafkaShore } from '../../js/src/entry/api.js';

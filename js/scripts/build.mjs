@@ -91,7 +91,7 @@ async function buildHost() {
   const entry = (name) => join(js, 'src', 'entry', `${name}.ts`);
   const common = {
     bundle: true,
-    target: ['es2022', 'node18'],
+    target: ['es2024', 'node26'],
     outdir: dist,
     logLevel: 'warning',
     legalComments: 'none',

@@ -1,6 +1,5 @@
 import { Activity, type CallKind, type RunningConsumer } from './activity.js';
 import { TEST, callUntilStopped, currentCaller, runAs } from './caller.js';
-import { Deferred } from './deferred.js';
 import { ClosedError, CoreFailedError, InvalidOptionError, StoreFailedError, messageOf } from './errors.js';
 import type { ClusterCallbacks } from './imports.js';
 import type { Platform, Sleep } from './platform.js';
@@ -110,22 +109,22 @@ export class ClusterHost implements ClusterCallbacks {
   #isEarlyIterationScheduled = false;
   #earlyIterations = 0;
 
-  #booting: Deferred<string | undefined> | undefined;
-  #stopping: Deferred | undefined;
-  #fastForwarding: Deferred | undefined;
+  #booting: PromiseWithResolvers<string | undefined> | undefined;
+  #stopping: PromiseWithResolvers<void> | undefined;
+  #fastForwarding: PromiseWithResolvers<void> | undefined;
 
   readonly #connections = new Map<number, Connection>();
   #lastConnection = 0;
   #heldConnections = 0;
   readonly #clients = new Map<number, ClientEntry>();
-  readonly #actions = new Map<number, Deferred>();
-  #clientsClosed: Deferred | undefined;
-  readonly #timers = new Map<number, Deferred>();
+  readonly #actions = new Map<number, PromiseWithResolvers<void>>();
+  #clientsClosed: PromiseWithResolvers<void> | undefined;
+  readonly #timers = new Map<number, PromiseWithResolvers<void>>();
   #lastTimer = 0;
-  readonly #httpRequests = new Map<number, { request: HttpRequest; response: Deferred<HttpResponse> }>();
+  readonly #httpRequests = new Map<number, { request: HttpRequest; response: PromiseWithResolvers<HttpResponse> }>();
   #lastHttpRequest = 0;
   /** Pending from the start of a shutdown until the nodes run again. */
-  #outage: Deferred | undefined;
+  #outage: PromiseWithResolvers<void> | undefined;
   /** Set if the cluster is closed or has failed permanently. */
   #terminalError: Error | undefined;
   #isPaused = false;
@@ -144,7 +143,7 @@ export class ClusterHost implements ClusterCallbacks {
     const applications = await this.#store.applications().catch((error: unknown) => {
       throw new StoreFailedError(`The broker cannot start: ${messageOf(error)}`);
     });
-    this.#booting = new Deferred();
+    this.#booting = Promise.withResolvers<void>();
     const booted = this.#booting.promise;
     this.#call((cluster) => cluster.boot(this.#store, applications, options, wall));
     this.#runIteration();
@@ -168,7 +167,7 @@ export class ClusterHost implements ClusterCallbacks {
   setTerminalError(error: Error | undefined): void {
     this.#terminalError = error;
     this.#outage?.resolve();
-    if (this.#outage) this.#outage = new Deferred();
+    if (this.#outage) this.#outage = Promise.withResolvers<void>();
   }
 
   get isClosed(): boolean {
@@ -177,14 +176,14 @@ export class ClusterHost implements ClusterCallbacks {
 
   /** Closes all connections and stops the applications and nodes cleanly, so that they need no recovery. */
   async stop(): Promise<void> {
-    this.#outage ??= new Deferred();
+    this.#outage ??= Promise.withResolvers<void>();
     this.pause(false);
     this.#endConnections();
     const wall = this.#cluster.wall();
     if (wall !== undefined) {
       await this.#closeClients();
       this.#wallOffsetMillis = wall - Date.now();
-      this.#stopping = new Deferred();
+      this.#stopping = Promise.withResolvers<void>();
       const stopped = this.#stopping.promise;
       this.#call((cluster) => cluster.stop());
       this.#runIteration();
@@ -195,7 +194,7 @@ export class ClusterHost implements ClusterCallbacks {
 
   /** Ends all connections and nodes, as if the process had been killed. */
   kill(): void {
-    this.#outage ??= new Deferred();
+    this.#outage ??= Promise.withResolvers<void>();
     this.#endConnections();
     this.programErrors.clear();
     this.#wallOffsetMillis = 0;
@@ -209,7 +208,7 @@ export class ClusterHost implements ClusterCallbacks {
 
   /** Advances virtual time as fast as possible, also for the package's own clients. */
   async fastForward(millis: number): Promise<void> {
-    this.#fastForwarding = new Deferred();
+    this.#fastForwarding = Promise.withResolvers<void>();
     const done = this.#fastForwarding.promise;
     this.#call((cluster) => cluster.fastForward(millis));
     this.#scheduleIteration();
@@ -233,7 +232,7 @@ export class ClusterHost implements ClusterCallbacks {
   }
 
   async #waitForAction(ticket: number): Promise<void> {
-    const done = new Deferred();
+    const done = Promise.withResolvers<void>();
     this.#actions.set(ticket, done);
     await done.promise;
   }
@@ -349,7 +348,7 @@ export class ClusterHost implements ClusterCallbacks {
   /** The timer keeps the process alive. */
   startTimer(millis: number): Timer {
     const timer = ++this.#lastTimer;
-    const expired = new Deferred();
+    const expired = Promise.withResolvers<void>();
     this.#timers.set(timer, expired);
     this.use((cluster) => cluster.setTimer(timer, millis));
     const finish = (): void => {
@@ -366,7 +365,7 @@ export class ClusterHost implements ClusterCallbacks {
     const abortReason = () => signal?.reason ?? new Error('The request was aborted.');
     if (signal?.aborted) throw abortReason();
     const number = ++this.#lastHttpRequest;
-    const response = new Deferred<HttpResponse>();
+    const response = Promise.withResolvers<HttpResponse>();
     this.use((cluster) => cluster.requestHttp(number, method, path, headers, body));
     this.#httpRequests.set(number, { request, response });
     const abort = () => {
@@ -648,7 +647,7 @@ export class ClusterHost implements ClusterCallbacks {
   /** Lets consumers leave their groups, so that no rebalance waits for them. Times out if no broker is running. */
   async #closeClients(): Promise<void> {
     if (this.#clients.size === 0) return;
-    const closed = new Deferred();
+    const closed = Promise.withResolvers<void>();
     this.#clientsClosed = closed;
     this.#call((cluster) => {
       for (const client of [...this.#clients.keys()]) cluster.closeClient(client);

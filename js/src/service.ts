@@ -6,7 +6,6 @@
 import type { Handler, RunningConsumer } from './activity.js';
 import { FUNCTION, MILLIS, OBJECT, check } from './arguments.js';
 import { TEST, callUntilStopped, currentCaller, runAs } from './caller.js';
-import { Deferred } from './deferred.js';
 import { ClosedError, ServiceCrashedError, messageOf } from './errors.js';
 import type { ClusterHost } from './host.js';
 import { kafkaOf } from './kafka/kafka.js';
@@ -26,7 +25,7 @@ export class Supervisor<T = unknown> {
   readonly #start: (context: ServiceContext) => T | Promise<T>;
   #process!: ServiceProcess;
   /** Resolves when the current `start` has resolved. */
-  #ready = new Deferred<{ process: ServiceProcess; value: T }>();
+  #ready = Promise.withResolvers<{ process: ServiceProcess; value: T }>();
   #isReady = false;
   /** The `reject` functions of the pending `call`s. */
   readonly #calls = new Set<(error: Error) => void>();
@@ -131,7 +130,7 @@ export class Supervisor<T = unknown> {
 
   #interruptCalls(error: Error): void {
     if (this.#isReady) {
-      this.#ready = new Deferred();
+      this.#ready = Promise.withResolvers<void>();
       // Avoids an unhandled rejection if no call awaits this promise.
       this.#ready.promise.catch(() => undefined);
     }
@@ -163,7 +162,7 @@ export class ServiceProcess {
   readonly consumers = new Set<RunningConsumer>();
   pendingSends = 0;
   hasEnded = false;
-  readonly ended = new Deferred();
+  readonly ended = Promise.withResolvers<void>();
   readonly #host: ClusterHost;
   readonly #controller = new AbortController();
 

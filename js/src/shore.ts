@@ -30,7 +30,6 @@ import {
 import { toBuffer } from './bytes.js';
 import { createClientSettings } from './client-settings.js';
 import { groupHasConsumed, querySucceeds, readTotalLag, topicExists, topicHasRecords } from './conditions.js';
-import { Deferred } from './deferred.js';
 import { decodeRecords } from './decode.js';
 import {
   ClosedError,
@@ -165,7 +164,7 @@ export class KafkaShore implements AsyncDisposable {
   #crashes = 0;
   #ruleCount = 0;
   #pageUrl: string | undefined;
-  readonly #hasClosed = new Deferred();
+  readonly #hasClosed = Promise.withResolvers<void>();
 
   private constructor(
     platform: Platform,

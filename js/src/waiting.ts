@@ -1,5 +1,4 @@
 // Polls a condition until it holds, and explains a timeout. The conditions are in conditions.ts.
-import { Deferred } from './deferred.js';
 import { ErrorCode } from './error-codes.js';
 import { BrokerError, ClosedError, WaitTimeoutError } from './errors.js';
 import type { ClusterHost } from './host.js';
@@ -193,7 +192,7 @@ export function describeProgram(host: ClusterHost): string {
 
 /** Gives up at a time on the host's `timeoutClock`. That works while the cluster is paused, too. */
 async function withDeadline<T>(host: ClusterHost, deadline: number, work: Promise<T>): Promise<T | undefined> {
-  const expired = new Deferred<undefined>();
+  const expired = Promise.withResolvers<undefined>();
   let timer: ReturnType<typeof setTimeout> | undefined;
   // `timeoutClock` can be slower than the real one, so one timer may not be enough.
   const checkDeadline = (): void => {

@@ -1,25 +1,19 @@
-from __future__ import annotations
-
 import asyncio
 import base64
 import itertools
 import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Literal, TypedDict, TypeVar
+from typing import Any, Literal, Self, TypedDict, Unpack
 from urllib.parse import quote
 
 from .errors import Refusal, ShoreError, WaitTimeout
 from .process import Process
 
-if TYPE_CHECKING:
-    from typing_extensions import Self, Unpack
-
 # pytest then shows only the line of the test.
 __tracebackhide__ = True
 
-T = TypeVar("T")
-Configs = Mapping[str, str | int | bool]
+type Configs = Mapping[str, str | int | bool]
 
 WAIT_SECONDS = 30.0
 POLL_SECONDS = 0.02
@@ -353,7 +347,7 @@ class _NotYet(Exception):
     """Describes the state in which a condition does not hold."""
 
 
-def _wait(goal: str, check: Callable[[], T], timeout: float, retries: Sequence[int] = (NOT_FOUND, UNAVAILABLE)) -> T:
+def _wait[T](goal: str, check: Callable[[], T], timeout: float, retries: Sequence[int] = (NOT_FOUND, UNAVAILABLE)) -> T:
     """Repeats `check` until it returns. It may raise `_NotYet`, or a refusal with one of the statuses `retries`."""
     deadline = time.monotonic() + timeout
     while True:

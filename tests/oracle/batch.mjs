@@ -120,7 +120,7 @@ function message(record, magic, codec, offset, index) {
 /** Decodes the complete batches and messages of a Fetch response. Kafka may add a partial one, which is dropped. */
 export function readRecords(bytes) {
   const all = [];
-  for (let at = 0; at + 17 <= bytes.length; ) {
+  for (let at = 0; at + 17 <= bytes.length;) {
     const end = at + 12 + bytes.readInt32BE(at + 8);
     if (end > bytes.length) break;
     const one = bytes.subarray(at, end);

@@ -343,7 +343,7 @@ export const javaOptions = (version) => [
 /** Returns why Apache Kafka cannot be started on this machine, or '' if it can. */
 export function kafkaMissing() {
   const missing = missingPrograms(['java', 'mvn']);
-  return missing && `${missing} not found (Java 17 and Maven)`;
+  return missing && `${missing} not found (Java 25 and Maven)`;
 }
 
 /** Returns the directory with the jars of Apache Kafka and its tools. Downloads them once. */
@@ -430,7 +430,7 @@ async function listening(port) {
       socket.on('close', () => resolve(false));
       socket.on('connect', () => socket.destroy());
     });
-  for (const start = Date.now(); Date.now() - start < START_MS; ) {
+  for (const start = Date.now(); Date.now() - start < START_MS;) {
     if (await open()) return;
     await new Promise((resolve) => setTimeout(resolve, 100));
   }

@@ -75,7 +75,7 @@ export function decompress(codec, bytes) {
 function unsnappy(bytes) {
   if (bytes[0] !== 0x82) return snappyBlock(bytes);
   const all = [];
-  for (let at = XERIAL.length; at < bytes.length; ) {
+  for (let at = XERIAL.length; at < bytes.length;) {
     const length = bytes.readInt32BE(at);
     all.push(snappyBlock(bytes.subarray(at + 4, at + 4 + length)));
     at += 4 + length;

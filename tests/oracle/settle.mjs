@@ -78,7 +78,7 @@ async function call(broker, apis, name, body) {
 }
 
 async function until(what, done) {
-  for (const start = Date.now(); Date.now() - start < TIMEOUT_MS; ) {
+  for (const start = Date.now(); Date.now() - start < TIMEOUT_MS;) {
     if (await done()) return;
     await pause(PAUSE_MS);
   }

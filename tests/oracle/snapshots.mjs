@@ -178,7 +178,7 @@ async function call(node, name, version, body) {
 /** Waits until `check` returns true. It may throw before that. */
 async function until(what, check) {
   let cause;
-  for (const start = Date.now(); Date.now() - start < 90_000; ) {
+  for (const start = Date.now(); Date.now() - start < 90_000;) {
     try {
       if (await check()) return;
     } catch (error) {

@@ -4,7 +4,7 @@
 //
 //     node tests/wire/message-sets.mjs
 //
-// Needs Java 17 and Maven.
+// Needs Java 25 and Maven.
 import { fileURLToPath } from 'node:url';
 import { runWithKafka } from '../oracle/brokers.mjs';
 

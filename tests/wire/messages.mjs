@@ -4,7 +4,7 @@
 //
 //     node tests/wire/messages.mjs
 //
-// Needs Java 17 and Maven. The versions that Apache Kafka 4 dropped come from 3.9.1.
+// Needs Java 25 and Maven. The versions that Apache Kafka 4 dropped come from 3.9.1.
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -30,16 +30,12 @@ const SOURCE: &str = "registry+https://github.com/rust-lang/crates.io-index";
 
 /// Crates that may be used in several versions, with the reason.
 const DUPLICATES: &[(&str, &str)] = &[
-    ("block-buffer", "as digest"),
-    ("cpufeatures", "sha2 uses 0.2, the random numbers of apache-avro 0.3"),
-    ("crypto-common", "as digest"),
-    ("digest", "sha2 uses 0.10, apache-avro 0.11"),
-    ("getrandom", "gloo uses 0.2, build scripts for C code use 0.4"),
-    ("hashbrown", "wasm-bindgen uses 0.16, indexmap 0.17"),
+    ("getrandom", "gloo and ring use 0.2, the others 0.4"),
     ("heck", "only for macros"),
     ("prettyplease", "only for macros"),
+    ("smallvec", "rpds uses 1, we use 2"),
     ("syn", "macros of yew use 1, of pin-project 2, of serde 3; we ship none of them"),
-    ("thiserror", "gloo uses 1, postcard 2"),
+    ("thiserror", "gloo uses 1, the others 2"),
     ("thiserror-impl", "as thiserror"),
     ("windows-sys", "ring uses 0.52, the others 0.61"),
 ];

@@ -50,20 +50,20 @@ fn wasm_target_directory() -> Option<PathBuf> {
 }
 
 pub fn node() -> Outcome {
-    require("node", "install Node.js 20 or newer (https://nodejs.org)")
+    require("node", "install Node.js 26 or newer (https://nodejs.org)")
 }
 
 pub fn python() -> Outcome {
-    require("python3", "install Python 3 with its venv module")
+    require("python3", "install Python 3.14 or newer with its venv module")
 }
 
 pub fn java() -> Outcome {
-    require("javac", "install a JDK, version 17 or newer")?;
-    require("mvn", "install Maven")
+    require("javac", "install a JDK, version 25 or newer")?;
+    require("mvn", "install Maven 3.10 or newer")
 }
 
 pub fn go() -> Outcome {
-    require("go", "install Go (https://go.dev)")
+    require("go", "install Go 1.27 or newer (https://go.dev)")
 }
 
 pub fn kcat() -> Outcome {

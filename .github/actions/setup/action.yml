@@ -1,5 +1,5 @@
 name: Set up
-description: Installs Rust, Node and cargo-binstall, with which `cargo xtask` downloads Trunk and wasm-bindgen.
+description: Installs Rust, Node, Python and cargo-binstall, with which `cargo xtask` downloads Trunk and wasm-bindgen.
 
 runs:
   using: composite
@@ -10,7 +10,10 @@ runs:
     - uses: cargo-bins/cargo-binstall@v1.15.7
     - uses: actions/setup-node@v4
       with:
-        node-version: 20
+        node-version: 26
+    - uses: actions/setup-python@v5
+      with:
+        python-version-file: .python-version
     # The runner has Chrome with a matching chromedriver. Ubuntu's own Chromium is a snap.
     - run: echo "CHROMIUM=$(command -v google-chrome)" >> "$GITHUB_ENV"
       shell: bash

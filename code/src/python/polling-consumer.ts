@@ -1,7 +1,6 @@
 // Tells the stage and `explore` what a consumer with a poll loop does. The time from a poll that returns records to the
 // next poll counts as a handler, so it gets the same faults and the same report as a handler of kafkajs.
 import { Incarnation, type Delivery, type Handler, type RunningConsumer } from '../../../js/src/activity.js';
-import { Deferred } from '../../../js/src/deferred.js';
 import type { CoreClient } from '../../../js/src/kafka/core-client.js';
 import type { Session } from '../../../js/src/kafka/session.js';
 import type { ServiceProcess } from '../../../js/src/service.js';
@@ -18,7 +17,7 @@ export class PollingConsumer implements RunningConsumer {
   readonly #member: { id: string; lastHeartbeat: number; readonly client: CoreClient };
   readonly #startsAtEarliest: boolean;
   readonly #incarnation = new Incarnation();
-  #nextPoll = new Deferred();
+  #nextPoll = Promise.withResolvers<void>();
   #handlers: Promise<void>[] = [];
 
   constructor(client: CoreClient, session: Session, options: PollingOptions) {
@@ -75,7 +74,7 @@ export class PollingConsumer implements RunningConsumer {
   finishHandlers(): Promise<unknown> | undefined {
     if (this.#handlers.length === 0) return undefined;
     this.#nextPoll.resolve();
-    this.#nextPoll = new Deferred();
+    this.#nextPoll = Promise.withResolvers<void>();
     return Promise.all(this.#handlers.splice(0));
   }
 

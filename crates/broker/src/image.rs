@@ -223,7 +223,7 @@ impl MetadataImage {
         let security = acls.chain(users);
         let producer_ids =
             MetadataRecord::ProducerIds { broker_id: -1, broker_epoch: -1, next_producer_id: *next_producer_id };
-        let producer_ids = Some(producer_ids).filter(|_| *next_producer_id > 0);
+        let producer_ids = (*next_producer_id > 0).then_some(producer_ids);
         let nodes = brokers.chain(controllers);
         features.chain(nodes).chain(topics).chain(configs).chain(quotas).chain(producer_ids).chain(security)
     }

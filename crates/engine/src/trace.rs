@@ -85,12 +85,11 @@ fn mix(hash: u64, word: u64) -> u64 {
 }
 
 fn mix_bytes(mut hash: u64, bytes: &[u8]) -> u64 {
-    let mut words = bytes.chunks_exact(8);
-    for word in &mut words {
-        hash = mix(hash, u64::from_le_bytes(word.try_into().expect("eight bytes")));
+    let (words, rest) = bytes.as_chunks();
+    for word in words {
+        hash = mix(hash, u64::from_le_bytes(*word));
     }
     let mut last = [0; 8];
-    let rest = words.remainder();
     last[..rest.len()].copy_from_slice(rest);
     mix(mix(hash, u64::from_le_bytes(last)), bytes.len() as u64)
 }

@@ -56,7 +56,7 @@ impl Machine {
     }
 }
 
-type Values = SmallVec<[Value; 4]>;
+type Values = SmallVec<Value, 4>;
 
 struct Frame<'a> {
     locals: Values,

@@ -271,7 +271,7 @@ impl Cluster {
         headers: Vec<String>,
         body: Vec<u8>,
     ) -> Result<(), String> {
-        let headers = headers.chunks_exact(2).map(|pair| (pair[0].clone(), pair[1].clone())).collect();
+        let headers = headers.as_chunks().0.iter().map(|[name, value]| (name.clone(), value.clone())).collect();
         let request = HttpRequest { method, path, headers, body: body.into() };
         if self.with_live(|live, world| live.hold(world, number, &request)) == Ok(true) {
             return Ok(());

@@ -72,7 +72,7 @@ pub fn check_http_sender(
     allowed_hosts: Vec<String>,
     page: Vec<String>,
 ) -> Option<String> {
-    let headers = headers.chunks_exact(2).map(|pair| (pair[0].clone(), pair[1].clone())).collect();
+    let headers = headers.as_chunks().0.iter().map(|[name, value]| (name.clone(), value.clone())).collect();
     let request = HttpRequest { method, path, headers, body: Bytes::new() };
     let credentials = user.zip(password).map(|(user, password)| Credentials { user, password });
     let page = <[String; 2]>::try_from(page).ok().map(|[token, start_id]| PageAccess { token, start_id });

@@ -319,10 +319,10 @@ impl Log {
     pub fn evict(&mut self, max_bytes: u64) {
         let mut cached = self.cached_bytes();
         let (last, stored) = self.stored_position();
-        for index in 0..=last {
+        for (index, segment) in self.segments.iter_mut().enumerate().take(last + 1) {
             let limit = if index == last { stored } else { u64::MAX };
             while cached > max_bytes {
-                let Some(freed) = Arc::make_mut(&mut self.segments[index]).cache.evict_first(limit) else { break };
+                let Some(freed) = Arc::make_mut(segment).cache.evict_first(limit) else { break };
                 cached -= freed;
             }
         }

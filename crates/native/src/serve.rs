@@ -541,6 +541,6 @@ pub fn random_token() -> String {
 
 pub fn random_secret() -> Secret {
     let mut secret = Secret::default();
-    getrandom::getrandom(&mut secret.0).expect("the operating system has random numbers");
+    getrandom::fill(&mut secret.0).expect("the operating system has random numbers");
     secret
 }

@@ -89,7 +89,7 @@ impl Version {
         let mut references = self.references.clone();
         references.small_sort();
         let identity = (self.schema_type, self.schema_type.normalize(&self.schema), references);
-        let hex = format!("{:x}", Sha256::digest(encode(&identity)));
+        let hex: String = Sha256::digest(encode(&identity)).iter().map(|byte| format!("{byte:02x}")).collect();
         self.guid = [&hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..32]].join("-");
         self
     }

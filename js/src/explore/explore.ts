@@ -7,7 +7,6 @@
 // A fault has *fired* if it has had an effect, and only then does the report mention it.
 import { FUNCTION, MILLIS, NAME, OBJECT, check, checkName, checkOptions, integer } from '../arguments.js';
 import { isSameBytes } from '../bytes.js';
-import { Deferred } from '../deferred.js';
 import {
   CoreFailedError,
   InvalidOptionError,
@@ -389,7 +388,7 @@ class Search {
 
   /** Returns nothing if the test has passed. */
   async #runTest(shore: KafkaShore, context: RunContext, injector: Injector): Promise<Outcome | undefined> {
-    const outcome = new Deferred<Outcome | undefined>();
+    const outcome = Promise.withResolvers<Outcome | undefined>();
     const endWith = (heading: string) => (error: unknown) => outcome.resolve({ heading, error });
     const { timeout = 10_000, simulatedTimeout = 600_000 } = this.#options;
     const watchdog = new Watchdog(injector, { timeout, simulatedTimeout });

@@ -1,4 +1,3 @@
-import { Deferred } from '../deferred.js';
 import { describeProgram } from '../waiting.js';
 import type { Injector } from './injector.js';
 
@@ -23,7 +22,7 @@ export class RunTimeoutError extends Error {}
 
 /** Ends a run that takes too long. Also lets time pass for a program that awaits its own promise instead of a call. */
 export class Watchdog {
-  readonly #expired = new Deferred<never>();
+  readonly #expired = Promise.withResolvers<never>();
   readonly #injector: Injector;
   readonly #limits: Limits;
   readonly #start: { readonly real: number; readonly waited: number; readonly wall: number };

@@ -1,4 +1,3 @@
-import { Deferred } from '../deferred.js';
 import { InvalidOptionError } from '../errors.js';
 import type { ClientEntry, ClusterHost } from '../host.js';
 import type { ClientEvent, Cluster, Retry } from '../wasm/kafka_shore.js';
@@ -11,9 +10,9 @@ import {
 import { errorOf } from './failures.js';
 import { retriesExceeded, totalRetryTime } from './retry.js';
 
-class Call extends Deferred<unknown> {
+interface Call extends PromiseWithResolvers<unknown> {
   /** When the client first failed to reach a broker during this call. */
-  blockedSince: number | undefined;
+  blockedSince?: number;
 }
 
 /** A producer, consumer or admin client in the core, and its pending calls. */
@@ -24,7 +23,7 @@ export class CoreClient {
   readonly id: number;
   readonly #retry: Retry;
   readonly #calls = new Map<number, Call>();
-  readonly #closed = new Deferred();
+  readonly #closed = Promise.withResolvers<void>();
   #isClosing = false;
 
   constructor(
@@ -64,7 +63,7 @@ export class CoreClient {
 
   /** Waits for the result of the call with this id. */
   expect<T>(callId: number): Promise<T> {
-    const call = new Call();
+    const call = Promise.withResolvers<unknown>();
     this.#calls.set(callId, call);
     return call.promise as Promise<T>;
   }

@@ -1,6 +1,5 @@
 import { Incarnation, type ConsumerPhase, type Handler, type RunningConsumer } from '../activity.js';
 import { never, runAs } from '../caller.js';
-import { Deferred } from '../deferred.js';
 import { ErrorCode } from '../error-codes.js';
 import { messageOf } from '../errors.js';
 import type { OffsetEntry } from '../wasm/kafka_shore.js';
@@ -33,8 +32,8 @@ export class Runner {
   readonly #session: Session;
   readonly #config: ConsumerRunConfig;
   readonly #concurrency: number;
-  readonly #joined = new Deferred();
-  readonly #killed = new Deferred();
+  readonly #joined = Promise.withResolvers<void>();
+  readonly #killed = Promise.withResolvers<void>();
   #isRunning = true;
   #openBatchCount = 0;
   #runningHandlerCount = 0;

@@ -47,6 +47,6 @@ for (let next = 0; Date.now() < end; next += 10) {
   await pause(50);
 }
 const isComplete = () => new Set(Object.values(found)).size >= acknowledged.length;
-for (const deadline = Date.now() + 60_000; !isComplete() && Date.now() < deadline; ) await pause(100);
+for (const deadline = Date.now() + 60_000; !isComplete() && Date.now() < deadline;) await pause(100);
 console.log(JSON.stringify({ acknowledged, found }));
 process.exit(0);

@@ -124,7 +124,7 @@ await consumer.run({
   autoCommit: false,
   eachBatchAutoResolve: false,
   eachBatch: async ({ batch, resolveOffset }) => {
-    for (let at = 0; at < batch.messages.length; ) {
+    for (let at = 0; at < batch.messages.length;) {
       const messages = batch.messages.slice(at, at + 4);
       const transaction = await second.transaction();
       await transaction.send({

@@ -6,13 +6,12 @@ use shore_base::Random;
 fn murmur2(data: &[u8]) -> i32 {
     const M: u32 = 0x5bd1_e995;
     let mut hash = 0x9747_b28c_u32 ^ data.len() as u32;
-    let mut words = data.chunks_exact(4);
-    for word in &mut words {
-        let mut k = u32::from_le_bytes(word.try_into().expect("four bytes")).wrapping_mul(M);
+    let (words, rest) = data.as_chunks();
+    for word in words {
+        let mut k = u32::from_le_bytes(*word).wrapping_mul(M);
         k = (k ^ (k >> 24)).wrapping_mul(M);
         hash = hash.wrapping_mul(M) ^ k;
     }
-    let rest = words.remainder();
     if !rest.is_empty() {
         let mut last = [0; 4];
         last[..rest.len()].copy_from_slice(rest);

@@ -13,7 +13,7 @@ use super::{MAX_REPORTS, Reports, Tick};
 pub trait Message: Serialize + DeserializeOwned {
     /// Returns the bytes that [`Self::decode`] reads.
     fn encode(&self) -> Vec<u8> {
-        postcard::to_allocvec(self).expect("plain data can always be encoded")
+        postcard::to_vec(self).expect("plain data can always be encoded")
     }
 
     /// Returns `None` if the bytes are malformed, exceed a limit, or continue after the message.
@@ -123,7 +123,7 @@ mod tests {
             acknowledged(Vec::new()),
         ];
         for len in [usize::MAX, usize::MAX / 64] {
-            let prefix = postcard::to_allocvec(&len).unwrap();
+            let prefix = postcard::to_vec(&len).unwrap();
             assert_eq!(Reports::decode(&prefix), None);
             for report in &ending_with_a_list {
                 let mut bytes = vec![(1, report.clone())].encode();
@@ -146,7 +146,7 @@ mod tests {
         assert_eq!(Reports::decode(&opened("é".repeat(200)).encode()), Some(opened("é".repeat(127))));
 
         // One report of client 1: `Opened`, the client id, and `Admin`.
-        let forge = |len| postcard::to_allocvec(&(1_u8, 1_u8, 0_u8, "x".repeat(len), 0_u8)).unwrap();
+        let forge = |len| postcard::to_vec(&(1_u8, 1_u8, 0_u8, "x".repeat(len), 0_u8)).unwrap();
         assert!(Reports::decode(&forge(short_string::MAX_BYTES)).is_some());
         assert_eq!(Reports::decode(&forge(short_string::MAX_BYTES + 1)), None);
     }

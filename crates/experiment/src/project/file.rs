@@ -42,9 +42,9 @@ impl ProjectFile {
     pub fn encode(&self) -> Vec<u8> {
         let files = self.files.iter().map(|(path, bytes)| (path.as_str(), &bytes[..])).collect();
         let stored: Stored = (&self.name, self.cluster_id.map(|id| id.0), files, self.editor.clone());
-        let start = [HEADER, &[FORMAT], &[0; 4]].concat();
-        let contents = start.len();
-        let mut bytes = postcard::to_extend(&stored, start).expect("plain data can always be encoded");
+        let mut bytes = [HEADER, &[FORMAT], &[0; 4]].concat();
+        let contents = bytes.len();
+        postcard::to_extend(&stored, &mut bytes).expect("plain data can always be encoded");
         let checksum = crc32c(&bytes[contents..]).to_be_bytes();
         bytes[contents - checksum.len()..contents].copy_from_slice(&checksum);
         bytes

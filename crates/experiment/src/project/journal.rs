@@ -361,7 +361,7 @@ impl Journal {
     }
 
     fn write_state(&mut self, run: u32, state: State) {
-        let bytes = postcard::to_allocvec(&state).expect("plain data can always be encoded");
+        let bytes = postcard::to_vec(&state).expect("plain data can always be encoded");
         self.apply(StoreOp::Replace { file: path(&format!("{run}.state")), bytes: bytes.into() });
     }
 

@@ -99,7 +99,7 @@ impl Recording {
             end: store_position(self.end),
             shown: store_position(self.shown),
         };
-        let bytes = postcard::to_allocvec(&stored).expect("plain data can always be encoded");
+        let bytes = postcard::to_vec(&stored).expect("plain data can always be encoded");
         if bytes.len() > MAX_DECOMPRESSED {
             return Err(RecordingError::TooLarge);
         }
@@ -159,7 +159,7 @@ pub fn encode_inputs(inputs: &[(Position, Input)]) -> Result<Vec<u8>, RecordingE
     let mut bytes = Vec::new();
     for (position, input) in inputs {
         let stored = (store_position(*position), store_input(input)?);
-        bytes.extend(postcard::to_allocvec(&stored).expect("plain data can always be encoded"));
+        bytes.extend(postcard::to_vec(&stored).expect("plain data can always be encoded"));
     }
     Ok(bytes)
 }

@@ -33,7 +33,8 @@ pub(super) fn call_method(
     arguments: &[Value],
 ) -> Result<Option<Value>> {
     let items = &collection.items;
-    let find = |key: &Value| items.chunks_exact(2).find(|entry| entry[0] == *key).map(|entry| entry[1].clone());
+    let find =
+        |key: &Value| items.as_chunks::<2>().0.iter().find(|entry| entry[0] == *key).map(|entry| entry[1].clone());
     Ok(Some(match (collection.kind, name, arguments) {
         (Stream, ..) => return call_stream(interpreter, items, name, arguments),
         (List | Set | Map, _, [Value::Null(_), ..]) => return Err(null_item()),

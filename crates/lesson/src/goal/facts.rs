@@ -509,7 +509,7 @@ pub const FACTS: &[Fact] = &[
         evaluate: |cluster, query| {
             let mut owned: Vec<usize> = stable_members(cluster, query).iter().map(|(_, owned)| owned.len()).collect();
             owned.sort_unstable_by(|one, other| other.cmp(one));
-            Value::parse(Some(join(&owned, "+")).filter(|_| !owned.is_empty()))
+            Value::parse((!owned.is_empty()).then(|| join(&owned, "+")))
         },
     },
     Fact {

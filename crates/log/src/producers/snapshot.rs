@@ -48,7 +48,7 @@ impl ProducerStates {
         }
         let mut states = Self::default();
         let map = Arc::make_mut(&mut states.entries);
-        for bytes in entries.chunks_exact(SNAPSHOT_ENTRY_LEN) {
+        for bytes in entries.as_chunks::<SNAPSHOT_ENTRY_LEN>().0 {
             let (id, entry) = decode_entry(bytes)?;
             if let Some(start) = entry.transaction_start {
                 states.open.insert(start, id);

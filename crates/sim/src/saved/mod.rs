@@ -276,7 +276,7 @@ fn identities(files: &SharedFiles) -> impl Iterator<Item = (&String, *const u8, 
 }
 
 fn encode(data: &impl Serialize) -> Bytes {
-    postcard::to_allocvec(data).expect("plain data can always be encoded").into()
+    postcard::to_vec(data).expect("plain data can always be encoded").into()
 }
 
 fn decode<'a, T: Deserialize<'a>>(name: &str, bytes: &'a [u8]) -> Result<T, DamagedFile> {

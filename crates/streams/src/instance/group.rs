@@ -184,5 +184,5 @@ impl Instance {
 }
 
 pub(super) fn encode(data: &impl serde::Serialize) -> Bytes {
-    postcard::to_allocvec(data).expect("plain data can always be encoded").into()
+    postcard::to_vec(data).expect("plain data can always be encoded").into()
 }

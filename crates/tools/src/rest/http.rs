@@ -100,8 +100,9 @@ pub struct PageAccess {
 
 impl PageAccess {
     fn admits(&self, given: &str) -> bool {
-        let key = Sha256::digest(format!("{} {}", self.start_id, self.token));
-        is_secret(given.as_bytes(), &self.token) || is_secret(given.as_bytes(), &format!("{key:x}"))
+        let digest = Sha256::digest(format!("{} {}", self.start_id, self.token));
+        let key: String = digest.iter().map(|byte| format!("{byte:02x}")).collect();
+        is_secret(given.as_bytes(), &self.token) || is_secret(given.as_bytes(), &key)
     }
 }
 

@@ -121,7 +121,7 @@ fn run_builtin(
         ("help", _) => help(),
         ("true", _) => String::new(),
         ("pwd", _) => format!("{}\n", terminal.directory),
-        ("date", []) => format!("{} UTC\n", &format_time(context.host.environment.wall.as_millis(), '.')),
+        ("date", []) => format!("{} UTC\n", format_time(context.host.environment.wall.as_millis(), '.')),
         ("date", ["+%s"]) => format!("{}\n", context.host.environment.wall.as_millis() / 1_000),
         ("date", _) => return Err("the only format is +%s".to_owned()),
         ("clear", _) => {

@@ -141,7 +141,7 @@ impl From<Box<Exception>> for ErrorText {
 
 /// Encodes a message with postcard. Each message is sent as one transferred buffer.
 pub fn encode<T: Serialize>(message: &T) -> Vec<u8> {
-    postcard::to_allocvec(message).expect("plain data can always be encoded")
+    postcard::to_vec(message).expect("plain data can always be encoded")
 }
 
 /// Decodes a message. `None` if the bytes are malformed.

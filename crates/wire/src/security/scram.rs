@@ -95,7 +95,7 @@ impl ScramMechanism {
 
     pub(super) fn hmac(self, key: &[u8], message: &[u8]) -> Vec<u8> {
         fn sign<M: Mac + hmac::digest::KeyInit>(key: &[u8], message: &[u8]) -> Vec<u8> {
-            let mac = <M as Mac>::new_from_slice(key).expect("HMAC accepts keys of any length");
+            let mac = M::new_from_slice(key).expect("HMAC accepts keys of any length");
             mac.chain_update(message).finalize().into_bytes().to_vec()
         }
         match self {

@@ -89,7 +89,7 @@ fn report(ui: &Ui, run: &Rc<RunReport>, is_open: bool) -> Html {
         run.steps.iter().partition(|it| it.kind == StepKind::BrokenGuarantee);
     // One mistake can break two guarantees in the same way.
     verdicts.dedup();
-    let toggle = on_open(ui, Some(run).filter(|_| !is_open));
+    let toggle = on_open(ui, (!is_open).then_some(run));
     html! {
         <div class="run-report" role="group" aria-label="Report">
             <h3>{ format!("Run {} ", run.number) }<small>{ summary }</small></h3>

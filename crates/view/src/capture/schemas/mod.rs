@@ -86,7 +86,7 @@ impl Schemas {
 
     /// `None` unless the content is complete, and has a known schema id or is a JSON object.
     pub fn layout(&self, content: &Content) -> Option<ByteLayout> {
-        let bytes = Some(&content.bytes).filter(|_| !content.is_truncated())?;
+        let bytes = (!content.is_truncated()).then_some(&content.bytes)?;
         let Some((id, payload)) = split_schema_id(bytes) else {
             let spans = Some(locate_json_fields(bytes)).filter(|spans| !spans.is_empty())?;
             return Some(ByteLayout { format: None, prefix: Vec::new(), payload: split(bytes, spans), error: None });
