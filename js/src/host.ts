@@ -143,7 +143,7 @@ export class ClusterHost implements ClusterCallbacks {
     const applications = await this.#store.applications().catch((error: unknown) => {
       throw new StoreFailedError(`The broker cannot start: ${messageOf(error)}`);
     });
-    this.#booting = Promise.withResolvers<void>();
+    this.#booting = Promise.withResolvers();
     const booted = this.#booting.promise;
     this.#call((cluster) => cluster.boot(this.#store, applications, options, wall));
     this.#runIteration();

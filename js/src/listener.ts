@@ -103,7 +103,7 @@ function attach(
   // ACLs name an IPv4 client by its own address, also on a socket for IPv6.
   const address = socket.remoteAddress?.replace(/^::ffff:(?=\d+\.)/, '') ?? 'unknown';
   const connection = host.connect(peer, { broker, listener: index, address, subject }, isHeld);
-  socket.on('data', (bytes) => host.write(connection, bytes));
+  socket.on('data', (bytes: Buffer) => host.write(connection, bytes));
   socket.on('drain', updateFlow);
   socket.on('end', () => host.disconnect(connection));
   socket.on('close', () => host.disconnect(connection));

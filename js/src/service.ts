@@ -130,7 +130,7 @@ export class Supervisor<T = unknown> {
 
   #interruptCalls(error: Error): void {
     if (this.#isReady) {
-      this.#ready = Promise.withResolvers<void>();
+      this.#ready = Promise.withResolvers();
       // Avoids an unhandled rejection if no call awaits this promise.
       this.#ready.promise.catch(() => undefined);
     }

@@ -30,6 +30,8 @@ const SOURCE: &str = "registry+https://github.com/rust-lang/crates.io-index";
 
 /// Crates that may be used in several versions, with the reason.
 const DUPLICATES: &[(&str, &str)] = &[
+    ("crypto-common", "as digest"),
+    ("digest", "kafka-protocol, which only tests use, needs 0.10, the others 0.11"),
     ("getrandom", "gloo and ring use 0.2, the others 0.4"),
     ("heck", "only for macros"),
     ("prettyplease", "only for macros"),
