@@ -196,6 +196,15 @@ fn a_global_table_shows_its_rows() {
 }
 
 #[test]
+fn the_command_line_of_a_producer_has_the_size_of_its_values() {
+    for (options, size) in [("generator=noise:8000", 8000), ("generator=numbered", "shop-0".len()), ("size=300", 300)] {
+        let action = format!("add-producer name=shop topic=t {options}");
+        let command = command_line::equivalent(&action.parse().unwrap()).unwrap();
+        assert!(command.contains(&format!("--record-size {size} ")), "{command}");
+    }
+}
+
+#[test]
 fn the_command_line_of_each_dialog_has_its_effect() {
     // An action, and a command with the output that shows its effect.
     let describe = "kafka-topics --describe --topic t";

@@ -88,7 +88,10 @@ fn SentRow(props: &RowProps) -> Html {
         <tr class={classes!(props.selected.then_some("selected"))} onclick={select}>
             <td class="mono muted">{ time_text(record.sent_micros) }</td>
             <td class="wide">{ record.producer.clone() }</td>
-            <td class="mono wide">{ record.partition_name() }</td>
+            // A long name loses its start, because the number of the partition is at its end.
+            <td class="mono wide">
+                <span class="real-name" title={record.partition_name()}><bdi>{ record.partition_name() }</bdi></span>
+            </td>
             <td class="mono number wide">{ record.offset.map_or("none".into(), text::format_number) }</td>
             <td>{ record.content.as_ref().map(record_text::key) }</td>
             <td class="wide">{ record.content.as_ref().map(record_text::value) }</td>

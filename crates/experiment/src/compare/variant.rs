@@ -488,7 +488,9 @@ pub fn completions(text: &str) -> Vec<String> {
         let values = values.filter(|value| value.starts_with(typed) && **value != typed);
         return values.map(|value| format!("{before}{name}={value}")).collect();
     }
-    for name in all_names().filter(|name| name.contains(word)) {
+    // Operators know fetching from followers by the consumer's config.
+    let is_alias = |name: &str| name == FETCH_FROM_FOLLOWERS && ["rack", "client.rack"].contains(&word);
+    for name in all_names().filter(|name| name.contains(word) || is_alias(name)) {
         let completed = format!("{before}{name}=");
         if found.len() < MAX_COMPLETIONS && !found.contains(&completed) {
             found.push(completed);

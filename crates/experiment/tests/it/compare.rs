@@ -147,6 +147,7 @@ fn a_growing_lag_is_highest_at_the_end() {
 #[test]
 fn completion_offers_names_and_then_values() {
     assert!(completions("acks=1, ling").contains(&"acks=1, linger.ms=".to_owned()));
+    assert_eq!(completions("client.rack"), ["fetch.from.followers="]);
     assert!(completions("compression.type=").contains(&"compression.type=zstd".to_owned()));
 }
 

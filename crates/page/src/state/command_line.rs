@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use shore_base::Random;
 use shore_client::GroupProtocol;
 use shore_sim::{
     Action, AdminAction, ClientSpec, ConnectAction, ConsumerSpec, ProducerSpec, RecordSpec, SecurityAction,
@@ -144,7 +145,7 @@ fn produce(producer: &ProducerSpec) -> String {
     let command = Tool::new("producer-perf-test")
         .option("topic", &producer.topic)
         .option("num-records", producer.limit.unwrap_or(1_000))
-        .option("record-size", producer.size.unwrap_or(20))
+        .option("record-size", value_size(producer))
         .option("throughput", producer.rate.in_1000_seconds() as f64 / 1_000.0)
         .property("acks", producer.acks.code())
         .property("enable.idempotence", producer.is_idempotent())
@@ -156,6 +157,16 @@ fn produce(producer: &ProducerSpec) -> String {
         Some(transactions) => command.option("transactional-id", &transactions.id).0,
         None => command.0,
     }
+}
+
+/// The tool sends values of one size. Generated values vary a little, so one of them stands for all.
+fn value_size(producer: &ProducerSpec) -> usize {
+    if let Some(size) = producer.size {
+        return size as usize;
+    }
+    let mut random = Random::stream(0, &producer.name);
+    let (_, value) = producer.generator.record(&mut random, &producer.name, 0, producer.keys);
+    value.len()
 }
 
 fn delivery_settings(producer: &ProducerSpec) -> [(&'static str, u128); 4] {
