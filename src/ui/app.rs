@@ -165,6 +165,7 @@ pub fn Page(props: &PageProps) -> Html {
         <ContextProvider<Ui> context={ui.clone()}>
             <div class={classes!("page", screen.clock.paused.then_some("paused"))}>
                 <Header clock={screen.clock} outage={screen.outage()} worker_state={app.worker_state.clone()}
+                    cluster={screen.clusters.as_ref().map(|both| both.site(both.shown).name.clone())}
                     live={screen.live.clone()}
                     {is_temporary} shows_comparison={app.shows_comparison()} />
                 <Banners running={is_running} storage={screen.storage.clone()} crash={app.crash.clone()} />

@@ -19,6 +19,8 @@ use super::site::Route;
 pub struct HeaderProps {
     pub clock: Clock,
     pub outage: Option<Outage>,
+    /// With two clusters, the name of the one that the outage is about.
+    pub cluster: Option<Rc<str>>,
     /// The cluster belongs to a lesson or a shared link, not to the sandbox.
     pub is_temporary: bool,
     pub shows_comparison: bool,
@@ -39,10 +41,11 @@ pub fn Header(props: &HeaderProps) -> Html {
             </Bar>
         };
     }
+    let down = props.cluster.as_ref().map_or("Down".to_owned(), |name| format!("{name} is down"));
     let (dot, state) = match props.worker_state {
         WorkerState::Running if props.clock.paused => ("busy", "Paused"),
         WorkerState::Running if props.outage.is_none() => ("on", "Running"),
-        WorkerState::Running if props.outage != Some(Outage::Starting) => ("off", "Down"),
+        WorkerState::Running if props.outage != Some(Outage::Starting) => ("off", down.as_str()),
         WorkerState::Running | WorkerState::Starting => ("busy", "Starting"),
         _ => ("off", "Not running"),
     };

@@ -136,8 +136,9 @@ test('the Sandbox runs, fits all screens, takes a new topic, and is reset', asyn
     await topic(page, 'payments').waitFor();
     await chooseInCluster(page, 'Reset to the start');
     await page.getByText('Run 2 has started').waitFor();
+    // The message can arrive before the first picture of the new cluster.
+    await topic(page, 'payments').waitFor({ state: 'detached' });
     await waitForNewRecords(page);
-    assert.equal(await topic(page, 'payments').count(), 0);
   });
 });
 

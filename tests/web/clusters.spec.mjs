@@ -43,6 +43,7 @@ test('a failover counts the records that it loses and repeats, and each has a hi
   await button(page, 'Fail over').click();
   await until(async () => (await figure(page, 'Handled twice')) > 0);
   assert.ok((await figure(page, 'Never copied')) >= 10);
+  await page.getByRole('banner').getByText('east is down').waitFor();
   await takePicture(page, 'clusters-failed-over');
   const firstRow = region(page, 'Offsets').locator('tbody tr').first();
   await firstRow.getByRole('button').first().click();

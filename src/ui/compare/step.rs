@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use shore_base::Duration;
 use shore_experiment::compare::Comparison;
-use shore_experiment::scenario::{FIRST_STEP, Step, clock, parse_clock, suggestions};
+use shore_experiment::scenario::{Step, clock, parse_clock, suggestions};
 use shore_page::state::{CompareMsg, Msg, StepChoice};
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
@@ -29,7 +29,7 @@ pub fn StepDialog(StepProps { comparison, choice }: &StepProps) -> Html {
     let time = use_state(|| match (choice, old) {
         (StepChoice::End, _) => clock(scenario.end),
         (_, Some(step)) => clock(step.at),
-        (_, None) => clock(scenario.steps.last().map_or(FIRST_STEP, |last| last.at + GAP)),
+        (_, None) => clock(scenario.steps.last().map_or(scenario.set_up.first_step_at(), |last| last.at + GAP)),
     });
     let action = use_state(|| old.map(|step| step.text().to_owned()).unwrap_or_default());
     let usual = use_memo(comparison.clone(), |comparison| suggestions(&comparison.scenario.set_up));

@@ -20,6 +20,11 @@ use crate::scenario::{PRODUCERS_START, Scenario, SetUp, clock};
 const USUAL_WRITE_MICROS: u64 = 250_000;
 /// A run always ends with some records on their way. An older one is stuck, or in a backlog.
 const USUAL_WAIT_MICROS: u64 = 1_000_000;
+const FAILOVER_NOTES: [&str; 2] = [
+    "Records that were never copied count as lost, also in topics that MirrorMaker leaves out.",
+    "MirrorMaker translates offsets at intervals, so the time of the failure decides how many records are handled twice. \
+     All runs have the same times, so move the steps to find the worst case.",
+];
 
 /// The runs of a comparison that have finished.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -221,8 +226,11 @@ fn figure(run: &Rc<RunResult>, measure: Measure, hides_pause: bool, pricing: Pri
     let is_none = value == 0 || hides_pause;
     let wait = run.figure(Measure::FinalWait);
     let is_lower_bound = wait > USUAL_WAIT_MICROS && (measure == Measure::HighestLatency || wait >= value);
+    // A pause that lasts until the end is as old as the record that waits for it.
+    let is_unfinished = wait > USUAL_WAIT_MICROS && wait.abs_diff(value) < USUAL_WRITE_MICROS;
     let text = match measure {
         Measure::WritePause | Measure::FinalWait if is_none => "none".to_owned(),
+        Measure::WritePause if is_unfinished => format!("≥ {}", text::duration(value)),
         Measure::Latency | Measure::HighestLatency if is_none => "nothing read".to_owned(),
         Measure::Latency | Measure::HighestLatency if is_lower_bound => format!("≥ {}", text::duration(value)),
         Measure::WritePause | Measure::Latency | Measure::HighestLatency | Measure::FinalWait => text::duration(value),
@@ -259,10 +267,8 @@ impl Comparison {
         if self.scenario.steps.iter().any(|step| fails_broker(&step.action())) {
             notes.push("Kafka can need a few seconds longer to replace a leader.".to_owned());
         }
-        if self.scenario.steps.iter().any(|step| fails_over(&step.action())) {
-            notes.push(
-                "Records that were never copied count as lost, also in topics that MirrorMaker leaves out.".to_owned(),
-            );
+        if self.scenario.has_failover() {
+            notes.extend(FAILOVER_NOTES.map(str::to_owned));
         }
         if self.scenario.first_outage().is_some() && self.scenario.set_up.racks().len() > 1 {
             notes.push("The traffic between zones is that before the first failure.".to_owned());

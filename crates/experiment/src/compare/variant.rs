@@ -174,7 +174,7 @@ impl Assignment {
             Target::MirrorMaker | Target::Link(_) if self.owner.is_some() => {
                 return Err(format!("{} applies to both directions; remove the prefix", self.name));
             }
-            Target::MirrorMaker => return self.set_mirror_property(set_up),
+            Target::MirrorMaker => return self.change_mirror_maker(scenario),
             Target::Link(field) => return self.set_link(field, set_up),
             Target::Brokers => return self.set_brokers(set_up),
             Target::BrokerConfig => return self.set_broker_config(set_up),
@@ -184,7 +184,7 @@ impl Assignment {
         let is_used = match target {
             Target::Members => self.set_members(set_up)?,
             Target::Partitions | Target::Replication | Target::TopicConfig => self.change_topics(target, set_up)?,
-            _ => self.change_clients(target, scenario)?,
+            _ => change_actions(scenario, |action| self.change_client(target, action))?,
         };
         let kind = match target {
             _ if is_used => return Ok(()),
@@ -251,18 +251,21 @@ impl Assignment {
         Ok(())
     }
 
-    /// Sets a key for both directions.
-    fn set_mirror_property(&self, set_up: &mut SetUp) -> Result<(), String> {
-        let config = set_up.actions.iter_mut().find_map(|action| match action {
-            Action::Cluster(ClusterAction::StartMirrorMaker { config }) => Some(config),
-            _ => None,
-        });
-        let config = config.ok_or_else(|| self.invalid("the set-up has no MirrorMaker"))?;
+    fn change_mirror_maker(&self, scenario: &mut Scenario) -> Result<(), String> {
+        if scenario.set_up.mirror_properties().is_none() {
+            return Err(self.invalid("the set-up has no MirrorMaker"));
+        }
         if self.name.ends_with(".enabled") {
             bool::parse(&self.value).map_err(|error| self.invalid(error))?;
         } else {
             self.value.parse::<u32>().map_err(|_| self.invalid("write a whole number"))?;
         }
+        change_actions(scenario, |action| Ok(self.set_mirror_property(action))).map(drop)
+    }
+
+    /// Sets a key for both directions. Returns whether the action starts MirrorMaker.
+    fn set_mirror_property(&self, action: &mut Action) -> bool {
+        let Action::Cluster(ClusterAction::StartMirrorMaker { config }) = action else { return false };
         config.retain(|key, _| !key.ends_with(&self.name));
         // A worker reads only the keys with the alias of its cluster.
         let aliases = config.get("clusters").cloned().unwrap_or_default();
@@ -271,7 +274,7 @@ impl Assignment {
             _ => vec![self.name.clone()],
         };
         config.extend(keys.into_iter().map(|key| (key, self.value.clone())));
-        Ok(())
+        true
     }
 
     fn set_link(&self, field: &str, set_up: &mut SetUp) -> Result<(), String> {
@@ -341,20 +344,6 @@ impl Assignment {
             set_up.actions.extend(members.into_iter().map(Action::add));
         }
         Ok(!groups.is_empty())
-    }
-
-    fn change_clients(&self, target: Target, scenario: &mut Scenario) -> Result<bool, String> {
-        let mut is_used = false;
-        for action in &mut scenario.set_up.actions {
-            is_used |= self.change_client(target, action)?;
-        }
-        for step in &mut scenario.steps {
-            let mut action = step.action();
-            if self.change_client(target, &mut action)? {
-                *step = Step::of(step.at, &action);
-            }
-        }
-        Ok(is_used)
     }
 
     /// Returns whether the action has a client to which this setting applies.
@@ -451,6 +440,24 @@ fn set_partitions(set_up: &mut SetUp, topic: &str, partitions: usize, replicas: 
     while let Some(last) = placement.last().filter(|_| placement.len() < partitions) {
         placement.push(Replicas(last.0.iter().map(|broker| broker.rem_euclid(brokers) + 1).collect()));
     }
+}
+
+/// Changes the actions of the set-up and of the steps. Returns whether `change` has accepted one of the set-up.
+fn change_actions(
+    scenario: &mut Scenario,
+    change: impl Fn(&mut Action) -> Result<bool, String>,
+) -> Result<bool, String> {
+    let mut is_used = false;
+    for action in &mut scenario.set_up.actions {
+        is_used |= change(action)?;
+    }
+    for step in &mut scenario.steps {
+        let mut action = step.action();
+        if change(&mut action)? {
+            *step = Step::of(step.at, &action);
+        }
+    }
+    Ok(is_used)
 }
 
 /// Lets the controller place the replicas of a topic, because the placement of the set-up no longer fits.

@@ -17,7 +17,7 @@ mod step;
 use std::fmt::{self, Write};
 
 use shore_base::Duration;
-use shore_sim::{Action, Value, parse_script};
+use shore_sim::{Action, ClusterAction, Value, parse_script};
 
 pub use self::run_log::RunLog;
 pub use self::set_up::{DISK_BYTES, SetUp, node_configs};
@@ -26,8 +26,8 @@ use crate::{ExperimentError, MAX_BROKERS};
 
 /// The groups form before the producers start. Otherwise the first rebalance would cause the highest lag.
 pub const PRODUCERS_START: Duration = Duration::from_secs(10);
-/// When the first fault of a run happens in its scenario.
-pub const FIRST_STEP: Duration = Duration::from_secs(20);
+/// When the first fault of a run happens in its scenario, unless it has MirrorMaker.
+const FIRST_STEP: Duration = Duration::from_secs(20);
 const DEFAULT_END: Duration = Duration::from_secs(90);
 /// The time that a scenario from a run gives the cluster after the last step. A session times out after 45 s.
 const RECOVERY_TIME: Duration = Duration::from_secs(60);
@@ -71,15 +71,16 @@ impl Scenario {
     }
 
     /// The scenario for a run with these steps and this end. The bursts of its producers become steps, and the first
-    /// step moves to [`FIRST_STEP`].
+    /// step moves to [`SetUp::first_step_at`].
     pub fn of_run(mut self) -> Self {
         for step in self.set_up.take_bursts() {
             self.insert(step);
         }
-        let first = self.steps.first().map_or(FIRST_STEP, |step| step.at);
+        let start = self.set_up.first_step_at();
+        let first = self.steps.first().map_or(start, |step| step.at);
         for step in &mut self.steps {
             let tenths = (step.at - first).as_millis() as u64 / 100;
-            step.at = FIRST_STEP + Duration::from_millis(tenths * 100);
+            step.at = start + Duration::from_millis(tenths * 100);
         }
         self.end = DEFAULT_END;
         self.end_after_steps(RECOVERY_TIME);
@@ -113,6 +114,11 @@ impl Scenario {
             }
         }
         Ok(())
+    }
+
+    /// Whether a step moves the clients to the other cluster.
+    pub fn has_failover(&self) -> bool {
+        self.steps.iter().any(|step| matches!(step.action(), Action::Cluster(ClusterAction::FailOver { .. })))
     }
 
     /// The time and the description of each step.

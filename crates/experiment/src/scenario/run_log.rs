@@ -1,11 +1,15 @@
 //! Divides what the visitor does in a run into a set-up and steps, so that the run can become a scenario.
 //!
 //! The steps begin with the first fault, or with the changes of load just before it. All that comes earlier is set-up.
+//! They begin again when the system gets zones, a second cluster or MirrorMaker, because a variant needs those in the
+//! set-up.
 
 use std::rc::Rc;
 
 use shore_base::{Duration, Instant};
-use shore_sim::{Action, AdminAction, ClientAction, ClientSpec, GroupAction, NodeAction, RestartAction, World};
+use shore_sim::{
+    Action, AdminAction, ClientAction, ClientSpec, ClusterAction, GroupAction, NodeAction, RestartAction, World,
+};
 use shore_view::capture::Observer;
 
 use super::{Scenario, SetUp, Step, comments};
@@ -64,7 +68,8 @@ impl RunLog {
         let log = Rc::make_mut(&mut self.0);
         log.add_changes(world, action);
         let is_load = |step: &Step| role_of(&step.action(), world) == Role::Load;
-        if role == Role::SetUp && log.steps.iter().all(is_load) {
+        let adds_part = log.set_up.as_ref().is_some_and(|set_up| adds_missing_part(action, set_up, world));
+        if role == Role::SetUp && (adds_part || log.steps.iter().all(is_load)) {
             log.set_up = None;
             log.steps.clear();
             return;
@@ -115,6 +120,17 @@ impl Log {
             self.changes.push((name, value));
         }
         self.changes.drain(..self.changes.len().saturating_sub(MAX_CHANGES));
+    }
+}
+
+fn adds_missing_part(action: &Action, set_up: &SetUp, world: &World) -> bool {
+    match action {
+        // After a failover, the world no longer has the clients of the set-up.
+        _ if world.failover().is_some() => false,
+        Action::RollingRestart(RestartAction::AssignRacks { .. }) => set_up.racks().is_empty(),
+        Action::Cluster(ClusterAction::Add { .. }) => set_up.second_cluster().is_none(),
+        Action::Cluster(ClusterAction::StartMirrorMaker { .. }) => set_up.mirror_properties().is_none(),
+        _ => false,
     }
 }
 

@@ -1,5 +1,7 @@
 //! The brokers, topics and clients of a cluster, without its records and faults.
 
+use std::collections::BTreeMap;
+
 use shore_base::{Duration, Uuid, WallTime};
 use shore_broker::NodeConfig;
 use shore_history::recording::Setup;
@@ -12,12 +14,16 @@ use shore_sim::{
 use shore_view::capture::{Observer, share};
 use shore_view::text;
 
-use super::Step;
+use super::{FIRST_STEP, Step};
 
 /// The capacity of a node's disk in the Sandbox.
 pub const DISK_BYTES: u64 = 160 << 20;
 /// The size of a node's log cache. Its modelled disk is in memory too.
 const CACHE_BYTES: u64 = 8 << 20;
+/// Kafka's default for the intervals at which MirrorMaker translates offsets.
+const MIRROR_INTERVAL_SECONDS: u64 = 60;
+/// A scenario does not wait for longer intervals, because its length has a limit.
+const MAX_MIRROR_INTERVAL_SECONDS: u64 = 300;
 
 /// What a new cluster needs to be like another one.
 #[derive(Clone, Debug, PartialEq)]
@@ -68,6 +74,25 @@ impl SetUp {
             Action::Cluster(ClusterAction::Add { name, first, brokers }) => Some((&**first, &**name, *brokers)),
             _ => None,
         })
+    }
+
+    pub(crate) fn mirror_properties(&self) -> Option<&BTreeMap<String, String>> {
+        self.actions.iter().find_map(|action| match action {
+            Action::Cluster(ClusterAction::StartMirrorMaker { config }) => Some(config),
+            _ => None,
+        })
+    }
+
+    /// When the system has reached its usual state, so that the first fault can happen.
+    pub fn first_step_at(&self) -> Duration {
+        let Some(properties) = self.mirror_properties() else { return FIRST_STEP };
+        let seconds = |name: &str| {
+            let values = properties.iter().filter(|(key, _)| key.ends_with(name));
+            values.filter_map(|(_, value)| value.parse().ok()).max().unwrap_or(MIRROR_INTERVAL_SECONDS)
+        };
+        // An offset reaches the other cluster with a checkpoint, and then with a commit.
+        let intervals = ["emit.checkpoints.interval.seconds", "sync.group.offsets.interval.seconds"].map(seconds);
+        FIRST_STEP + Duration::from_secs(intervals.iter().map(|it| MAX_MIRROR_INTERVAL_SECONDS.min(*it)).sum())
     }
 
     /// The simulated producers of the first cluster.

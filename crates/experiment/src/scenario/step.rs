@@ -172,6 +172,8 @@ fn describe_other_action(action: &Action) -> Option<String> {
             format!("Fail over from {from}, in {}", span(*delay))
         }
         Action::Cluster(ClusterAction::Start { name }) => format!("Start {name}"),
+        Action::Cluster(ClusterAction::StartMirrorMaker { .. }) => "Start MirrorMaker".to_owned(),
+        Action::Cluster(ClusterAction::StopMirrorMaker) => "Stop MirrorMaker".to_owned(),
         Action::Cluster(ClusterAction::CutLink) => "Cut the link between the clusters".to_owned(),
         Action::Cluster(ClusterAction::HealLink) => "Heal the link between the clusters".to_owned(),
         Action::Admin(AdminAction::CreatePartitions { topic, total }) => format!("Grow {topic} to {total} partitions"),

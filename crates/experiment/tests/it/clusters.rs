@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use shore_base::{Duration, Uuid, WallTime};
 use shore_experiment::compare::{self, Comparison, Measure};
-use shore_experiment::scenario::{DISK_BYTES, SetUp, node_configs};
+use shore_experiment::scenario::{DISK_BYTES, RunLog, Scenario, SetUp, node_configs};
 use shore_history::rebuild::has_same_files;
 use shore_history::reload::Reload;
 use shore_history::timeline::{Input, Timeline, Watcher};
@@ -346,6 +346,62 @@ fn a_comparison_counts_what_a_failover_loses_and_repeats() {
     }
     assert_eq!(near.figure(Measure::WritePause) / 1_000_000, 3);
     assert!((1_340..1_360).contains(&near.figure(Measure::Sent)), "{:?}", near.figures);
+}
+
+/// The scenario that "Compare" makes of a run with these actions. A number is a time in seconds.
+fn scenario_of_run(lines: &[&str]) -> Scenario {
+    let world = SetUp { brokers: 1, actions: Vec::new() }.to_start(CLUSTER_ID, 1, WallTime::from_millis(0));
+    let mut timeline = Timeline::new(world.start(|_, _| {}).unwrap(), Observer::default(), u64::MAX, || 0);
+    let mut log = RunLog::default();
+    for line in ["1", "create-topic name=orders", "1", PRODUCER, CONSUMER].iter().chain(lines) {
+        if let Ok(seconds) = line.parse() {
+            timeline.advance(timeline.world().now() + Duration::from_secs(seconds));
+            continue;
+        }
+        let action = line.parse().expect(line);
+        log.prepare(timeline.world(), timeline.watcher(), &action);
+        timeline.input(Input::Act(action)).expect(line);
+    }
+    Scenario::parse(&log.to_text(SetUp::default)).unwrap().of_run()
+}
+
+#[test]
+fn the_steps_of_a_run_begin_again_when_the_system_gets_a_new_part() {
+    const CLUSTER: &str = "add-cluster brokers=1";
+    const FAIL_OVER: &str = "fail-over from=east";
+    // The actions, and the steps that remain.
+    let cases: [(&[&str], &[&str]); 5] = [
+        (&["slow-disk node=1 latency=1ms", CLUSTER, "2", FAIL_OVER], &["Fail over from east, in 5 s"]),
+        (&[CLUSTER, "2", "heal-cluster-link", MIRROR, FAIL_OVER], &["Fail over from east, in 5 s"]),
+        (&[CLUSTER, "2", FAIL_OVER, MIRROR], &["Fail over from east, in 5 s", "Start MirrorMaker"]),
+        (
+            &[CLUSTER, "2", MIRROR, "cut-cluster-link", "stop-mirror-maker", MIRROR],
+            &["Cut the link between the clusters", "Stop MirrorMaker", "Start MirrorMaker"],
+        ),
+        (&["slow-disk node=1 latency=1ms", "assign-racks racks=a", "15", "kill-zone zone=a"], &["Kill zone a"]),
+    ];
+    for (lines, expected) in cases {
+        let steps = scenario_of_run(lines).describe_steps();
+        assert_eq!(Vec::from_iter(steps.iter().map(|(_, about)| about.as_str())), expected, "{lines:?}");
+    }
+}
+
+#[test]
+fn a_variant_also_changes_a_mirror_maker_that_a_step_starts() {
+    let scenario = scenario_of_run(&["add-cluster brokers=1", "2", MIRROR, "cut-cluster-link", MIRROR]);
+    let comparison = Comparison { scenario, variants: vec!["offset.lag.max=7".into()], ..Comparison::default() };
+    assert!(comparison.scenario_of(0).unwrap().steps[1].text().contains("offset.lag.max=7"));
+}
+
+#[test]
+fn the_failover_of_a_run_waits_for_the_first_translated_offsets() {
+    let defaults = "start-mirror-maker config.clusters=east,west config.east->west.enabled=true \
+        config.sync.group.offsets.enabled=true";
+    let scenario = scenario_of_run(&["add-cluster brokers=1", "2", defaults, "1", "fail-over from=east"]);
+    assert_eq!(scenario.describe_steps()[0].0, "2:20");
+    let result = compare::run(&Comparison { scenario, ..Comparison::default() }, 0, 1, &mut || {}).unwrap();
+    // Without offsets, the group would handle all 6,500 records again, or skip them.
+    assert!((1..5_000).contains(&result.figure(Measure::HandledTwice)), "{:?}", result.figures);
 }
 
 #[test]

@@ -111,11 +111,17 @@ impl CompareState {
             self.comparison.as_deref().cloned().unwrap_or_else(|| Comparison { pricing, ..Comparison::default() });
         let bursts = stage.clone().of_run().steps;
         stage.set_up.take_bursts();
+        let run = Scenario::parse(run).unwrap_or_default().of_run();
+        let have_producers_left = run.has_failover() && stage.set_up.producers().next().is_none();
         if is_chosen || self.comparison.is_none() {
-            comparison.scenario = Scenario::parse(run).unwrap_or_default().of_run();
+            comparison.scenario = run;
             let has_steps = !comparison.scenario.steps.is_empty();
             self.has_own_set_up =
                 (is_chosen || has_steps) && !is_same_system(&comparison.scenario.set_up, &stage.set_up);
+        } else if have_producers_left && !self.has_own_set_up {
+            // The stage shows the result of the failover. The system to compare is the one before it.
+            comparison.scenario.set_up = run.set_up;
+            self.has_own_set_up = true;
         }
         if !self.has_own_set_up {
             let scenario = &mut comparison.scenario;
@@ -197,4 +203,19 @@ impl CompareState {
 fn is_same_system(one: &SetUp, other: &SetUp) -> bool {
     let has_same_size = (one.brokers, one.actions.len()) == (other.brokers, other.actions.len());
     has_same_size && one.actions.iter().all(|action| other.actions.contains(action))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn after_a_failover_an_earlier_comparison_takes_the_set_up_from_before_it() {
+        let single = "shore-script 1\nadd-producer name=shop topic=orders\n";
+        let run = format!("# Step: 70s fail-over from=east\n{single}add-cluster\n");
+        let mut state = CompareState::default();
+        state.read_scenario(single, single, false, Pricing::default());
+        state.read_scenario("shore-script 1\nadd-cluster\n", &run, false, Pricing::default());
+        assert_eq!(state.comparison.unwrap().scenario.set_up, Scenario::parse(&run).unwrap().set_up);
+    }
 }
