@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 import { installPackages } from './install-packages.mjs';
+import { readFunctionNames } from './wasm-sections.mjs';
 
 const binaryen = fileURLToPath(new URL('../xtask/binaryen', import.meta.url));
 
@@ -38,15 +39,31 @@ export async function shrinkWasm(path) {
 }
 
 /**
- * Replaces the hash in each function name with a counter. Sorting by the hash would put the copies of a generic function in
- * random order. The counter keeps wasm-bindgen's order, which is by size, so similar copies stay together.
+ * Gives the copies of a generic function the same name, followed by a counter. The counter keeps wasm-bindgen's order,
+ * which is by size, so similar copies stay together.
  */
 function numberCopies(path) {
-  const wasm = readFileSync(path, 'latin1');
-  const nameSection = wasm.lastIndexOf('\x04name');
-  if (nameSection < 0) throw new Error(`${path} has no function names; remove \`strip\` from its Cargo profile`);
-  let count = 0;
-  const nextSuffix = () => `::h${String(count++).padStart(16, '0')}`;
-  const names = wasm.slice(nameSection).replace(/::h[0-9a-f]{16}/g, nextSuffix);
-  writeFileSync(path, wasm.slice(0, nameSection) + names, 'latin1');
+  const wasm = readFileSync(path);
+  const names = readFunctionNames(wasm);
+  if (names.length === 0) throw new Error(`${path} has no function names; remove \`strip\` from its Cargo profile`);
+  for (const [index, name] of names.entries()) {
+    const numbered = `${withoutTypeArguments(name.toString())}#${String(index).padStart(6, '0')}`;
+    // A name of the same length needs no change to the sizes around it.
+    if (numbered.length <= name.length) name.fill('#').write(numbered);
+  }
+  writeFileSync(path, wasm);
+}
+
+/** Turns `<alloc[e55a]::vec::Vec<u8>>::push` into `<alloc::vec::Vec>::push`. */
+function withoutTypeArguments(name) {
+  const withoutHashes = name.replace(/(?<=\w)\[[0-9a-f]+\]/g, '').replaceAll(' -> ', ' ');
+  let depth = 0;
+  let result = '';
+  for (const character of withoutHashes) {
+    const opensArguments = character === '<' && (depth > 0 || /[\w:]$/.test(result));
+    if (opensArguments) depth++;
+    else if (depth === 0) result += character;
+    else if (character === '>') depth--;
+  }
+  return result;
 }

@@ -5,6 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
+import { readFunctionSizes } from './wasm-sections.mjs';
+
 const CORE = 'page-core_bg.wasm';
 const REST = 'page-core_rest.wasm';
 
@@ -17,11 +19,11 @@ const CALLBACK = /wasm_bindgen::convert::closures::/;
 /** Whether these run depends on chance and on sizes: a map splits a node, a vector grows, a value is dropped. */
 const LIBRARY_FUNCTION = /^<?(core|alloc|std|bytes|smallvec|talc|shore_base|futures_\w+|js_sys|wasm_bindgen\w*)::/;
 
+/** The standard library has these too, but their names lack its crate: `<str>::split`, `<[u8] as Ord>::cmp`. */
+const METHOD_OF_PRIMITIVE = /^<+(\[|\w+[ >])/;
+
 /** Smaller functions add little to the first module. Most compare, decode or look up a value, in a rare branch. */
 const SMALL_FUNCTION_BYTES = 400;
-
-const WASM_HEADER_BYTES = 8;
-const CODE_SECTION = 10;
 
 /** Whether Binaryen's native programs are on PATH. Its npm package has no wasm-split. */
 export function canSplit() {
@@ -34,9 +36,11 @@ export function splitCore(assets, names, lesson) {
   const core = join(assets, CORE);
   try {
     const profile = recordProfile(assets, folder, lesson);
+    if (!names.some((name) => CALLBACK.test(name))) throw new Error('the format of the function names has changed');
     for (const [index, name] of names.entries()) if (CALLBACK.test(name)) mark(profile, index);
-    const sizes = readFunctionSizes(core);
-    const isLikely = (index) => LIBRARY_FUNCTION.test(names[index]) || sizes[index] < SMALL_FUNCTION_BYTES;
+    const sizes = readFunctionSizes(readFileSync(core));
+    const isFromLibrary = (name) => LIBRARY_FUNCTION.test(name) || METHOD_OF_PRIMITIVE.test(name);
+    const isLikely = (index) => isFromLibrary(names[index]) || sizes[index] < SMALL_FUNCTION_BYTES;
     addCallees(profile, readCallGraph(core), isLikely);
     writeFileSync(join(folder, 'profile'), profile);
     run('wasm-split', [core, `--profile=${join(folder, 'profile')}`, '-o1', core, '-o2', join(assets, REST)]);
@@ -93,24 +97,6 @@ function readCallGraph(core) {
     callees.get(Number(caller)).push(Number(callee));
   }
   return callees;
-}
-
-function readFunctionSizes(core) {
-  const wasm = readFileSync(core);
-  let position = WASM_HEADER_BYTES;
-  const readLeb128 = () => {
-    const byte = wasm[position++];
-    return byte < 0x80 ? byte : byte - 0x80 + 0x80 * readLeb128();
-  };
-  const skipItem = () => {
-    const size = readLeb128();
-    position += size;
-    return size;
-  };
-  while (wasm[position++] !== CODE_SECTION) skipItem();
-  // The size of the section comes before the number of its functions.
-  readLeb128();
-  return Array.from({ length: readLeb128() }, skipItem);
 }
 
 function run(program, args) {
