@@ -48,7 +48,7 @@ function numberCopies(path) {
   if (names.length === 0) throw new Error(`${path} has no function names; remove \`strip\` from its Cargo profile`);
   for (const [index, name] of names.entries()) {
     const numbered = `${withoutTypeArguments(name.toString())}#${String(index).padStart(6, '0')}`;
-    // A name of the same length needs no change to the sizes around it.
+    // Padding keeps the name's length, so the sizes of the sections stay valid. A name without room stays as it is.
     if (numbered.length <= name.length) name.fill('#').write(numbered);
   }
   writeFileSync(path, wasm);
@@ -56,10 +56,12 @@ function numberCopies(path) {
 
 /** Turns `<alloc[e55a]::vec::Vec<u8>>::push` into `<alloc::vec::Vec>::push`. */
 function withoutTypeArguments(name) {
-  const withoutHashes = name.replace(/(?<=\w)\[[0-9a-f]+\]/g, '').replaceAll(' -> ', ' ');
+  const withoutHashes = name.replace(/(?<=\w)\[[0-9a-f]+\]/g, '');
+  // The arrow of a function type would look like the end of the arguments.
+  const withoutArrows = withoutHashes.replaceAll(' -> ', ' ');
   let depth = 0;
   let result = '';
-  for (const character of withoutHashes) {
+  for (const character of withoutArrows) {
     const opensArguments = character === '<' && (depth > 0 || /[\w:]$/.test(result));
     if (opensArguments) depth++;
     else if (depth === 0) result += character;

@@ -19,7 +19,7 @@ const CALLBACK = /wasm_bindgen::convert::closures::/;
 /** Whether these run depends on chance and on sizes: a map splits a node, a vector grows, a value is dropped. */
 const LIBRARY_FUNCTION = /^<?(core|alloc|std|bytes|smallvec|talc|shore_base|futures_\w+|js_sys|wasm_bindgen\w*)::/;
 
-/** The standard library has these too, but their names lack its crate: `<str>::split`, `<[u8] as Ord>::cmp`. */
+/** Methods of the standard library whose names do not begin with a crate: `<str>::split`, `<[u8] as Ord>::cmp`. */
 const METHOD_OF_PRIMITIVE = /^<+(\[|\w+[ >])/;
 
 /** Smaller functions add little to the first module. Most compare, decode or look up a value, in a rare branch. */
@@ -36,7 +36,9 @@ export function splitCore(assets, names, lesson) {
   const core = join(assets, CORE);
   try {
     const profile = recordProfile(assets, folder, lesson);
-    if (!names.some((name) => CALLBACK.test(name))) throw new Error('the format of the function names has changed');
+    if (!names.some((name) => CALLBACK.test(name))) {
+      throw new Error(`no function name matches ${CALLBACK}; adapt scripts/split-core.mjs to the compiler's names`);
+    }
     for (const [index, name] of names.entries()) if (CALLBACK.test(name)) mark(profile, index);
     const sizes = readFunctionSizes(readFileSync(core));
     const isFromLibrary = (name) => LIBRARY_FUNCTION.test(name) || METHOD_OF_PRIMITIVE.test(name);
