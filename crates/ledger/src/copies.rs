@@ -6,9 +6,10 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use shore_app::CopiedRange;
-use shore_engine::Engine;
+use shore_base::Instant;
+use shore_engine::{ActorId, Engine};
 
-use crate::{Lag, Ledger, OffsetSet};
+use crate::{Lag, Ledger, OffsetSet, PartitionName};
 
 /// The copies of one partition of the other cluster.
 #[derive(Clone)]
@@ -60,10 +61,28 @@ impl Ledger {
 
     /// Like [`Self::lags`], without the groups that only stand by: MirrorMaker commits offsets for them in the copies.
     pub fn lags_of_readers(&self, engine: &Engine) -> Vec<Lag> {
-        let is_copy = |lag: &Lag| self.copies.values().any(|copies| copies.topic == lag.topic);
         let mut lags = self.lags(engine);
-        lags.retain(|lag| !is_copy(lag) || self.handled(&lag.group, &lag.topic, lag.partition).is_some());
+        lags.retain(|lag| !self.stands_by(&lag.group, (&lag.topic, lag.partition)));
         lags
+    }
+
+    /// The samples of the lag leave out a group that stands by. After a failover, it can read its whole backlog before
+    /// the next sample, so the backlog is added when it gets its first record, which has this offset.
+    pub(crate) fn record_first_lag(&mut self, now: Instant, actor: ActorId, partition: PartitionName, offset: i64) {
+        let Some(consumption) = self.clients.get(&actor).and_then(|client| client.consumption.as_ref()) else { return };
+        let group = &consumption.group;
+        if self.stands_by(group, partition)
+            && let Some(lag) = self.group_lag(group, partition, offset)
+        {
+            let (topic, _) = partition;
+            self.metrics.traffic_at(now, topic).add_lag(group, lag);
+        }
+    }
+
+    /// Whether the partition is a copy from which the group has not read yet.
+    fn stands_by(&self, group: &str, (topic, partition): PartitionName) -> bool {
+        let is_copy = self.copies.values().any(|copies| *copies.topic == *topic);
+        is_copy && self.handled(group, topic, partition).is_none()
     }
 
     pub(crate) fn record_copies(&mut self, ranges: &[CopiedRange]) {

@@ -48,7 +48,7 @@ struct Progress {
 /// The progress of one consumer in a group.
 #[derive(Clone)]
 pub(crate) struct Consumption {
-    group: Rc<str>,
+    pub group: Rc<str>,
     /// The records that the consumer has received last, oldest first.
     last: VecDeque<HandledRecord>,
     /// The new records of a slow application, each with the time at which it is done.

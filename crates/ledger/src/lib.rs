@@ -332,6 +332,9 @@ impl Ledger {
             ActorEvent::Acknowledged { topic, numbers, .. } => self.record_delivery(now, actor, topic, numbers),
             ActorEvent::Failed { error, numbers, .. } => self.record_failure(now, actor, numbers, error),
             ActorEvent::Consumed { topic, partition, records } => {
+                if let Some((first_offset, _)) = records.first() {
+                    self.record_first_lag(now, actor, (topic, *partition), *first_offset);
+                }
                 let offsets = records.iter().map(|(offset, _)| *offset);
                 self.record_consumed(engine, now, actor, (topic, *partition), offsets);
             }

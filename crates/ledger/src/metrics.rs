@@ -145,7 +145,7 @@ impl Metrics {
             for (topic, count) in under_replicated {
                 let mut sample = Traffic { under_replicated: *count, ..Traffic::default() };
                 for lag in lags.iter().filter(|lag| lag.topic == *topic) {
-                    *entry(&mut sample.lags, &lag.group) += lag.lag;
+                    sample.add_lag(&lag.group, lag.lag);
                 }
                 self.traffic_at(Instant::ZERO + Duration::from_secs(second), topic).merge(&sample, i64::max);
             }
@@ -174,6 +174,10 @@ impl Traffic {
 
     pub(crate) fn add_end_to_end_latency(&mut self, group: &str, latency: Duration) {
         entry(&mut self.end_to_end_latencies, group).add(latency);
+    }
+
+    pub(crate) fn add_lag(&mut self, group: &str, lag: i64) {
+        *entry(&mut self.lags, group) += lag;
     }
 
     pub(crate) fn add_out_of_order(&mut self, group: &str, count: u64) {

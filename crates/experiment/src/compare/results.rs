@@ -210,13 +210,17 @@ impl Results {
         let mut steps = vec![(clock(PRODUCERS_START), "The producers start".to_owned())];
         steps.extend(scenario.describe_steps());
         steps.push((clock(scenario.end), "End".to_owned()));
+        let mut notes = vec![MODEL.to_owned()];
+        notes.extend(comparison.notes());
+        notes.extend(scenario.set_up.mirror_maker_note());
+        notes.extend(self.cost_note(pricing));
         Report {
             title: title.to_owned(),
             set_up: scenario.set_up.describe(),
             steps,
             table,
             plots: charts.into_iter().filter_map(|chart| self.plot(comparison, chart)).collect(),
-            notes: [vec![MODEL.to_owned()], comparison.notes(), Vec::from_iter(self.cost_note(pricing))].concat(),
+            notes,
         }
     }
 }

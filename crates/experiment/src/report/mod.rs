@@ -76,13 +76,15 @@ impl Report {
             crate::scenario::clock(to),
             charts.seconds_per_point
         );
+        let mut notes = vec![period, MODEL.to_owned(), timeouts_note(&run.set_up.unusual_timeouts())];
+        notes.extend(run.set_up.mirror_maker_note());
         Self {
             title: title.to_owned(),
             set_up: run.set_up.describe(),
             steps: run.describe_steps(),
             table,
             plots: charts.charts.iter().map(plot).collect(),
-            notes: vec![period, MODEL.to_owned(), timeouts_note(&run.set_up.unusual_timeouts())],
+            notes,
         }
     }
 

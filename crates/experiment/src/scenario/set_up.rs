@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use shore_base::{Duration, Uuid, WallTime};
 use shore_broker::NodeConfig;
+use shore_connect::mirror::MirrorProperties;
 use shore_history::recording::Setup;
 use shore_history::reload::set_rack;
 use shore_sim::layout::{Layout, base_config, on_localhost};
@@ -24,6 +25,19 @@ const CACHE_BYTES: u64 = 8 << 20;
 const MIRROR_INTERVAL_SECONDS: u64 = 60;
 /// A scenario does not wait for longer intervals, because its length has a limit.
 const MAX_MIRROR_INTERVAL_SECONDS: u64 = 300;
+/// How the keys of an `mm2.properties` end that decide what a failover loses and repeats. A report leaves out the
+/// others, because a pasted file can have passwords.
+const REPORTED_MIRROR_KEYS: [&str; 9] = [
+    "topics",
+    "groups",
+    ".exclude",
+    ".interval.seconds",
+    "offset.flush.interval.ms",
+    "offset.lag.max",
+    "sync.group.offsets.enabled",
+    "isolation.level",
+    "replication.policy.class",
+];
 
 /// What a new cluster needs to be like another one.
 #[derive(Clone, Debug, PartialEq)]
@@ -81,6 +95,21 @@ impl SetUp {
             Action::Cluster(ClusterAction::StartMirrorMaker { config }) => Some(config),
             _ => None,
         })
+    }
+
+    /// The sentence for a report that lists the important settings of MirrorMaker. `None` without MirrorMaker.
+    pub(crate) fn mirror_maker_note(&self) -> Option<String> {
+        let config = self.mirror_properties()?;
+        let unused = MirrorProperties::read(config).ok()?.unused_keys();
+        let mut settings = Vec::new();
+        for (key, value) in config {
+            let is_reported = REPORTED_MIRROR_KEYS.iter().any(|suffix| key.ends_with(suffix));
+            if is_reported && !unused.contains(&key.as_str()) {
+                settings.push(format!("{key}={value}"));
+            }
+        }
+        let listed = if settings.is_empty() { "Kafka's defaults".to_owned() } else { settings.join(", ") };
+        Some(format!("MirrorMaker's settings: {listed}."))
     }
 
     /// When the system has reached its usual state, so that the first fault can happen.
@@ -151,7 +180,7 @@ impl SetUp {
     pub fn describe(&self) -> Vec<(String, String)> {
         let second = self.second_cluster();
         let mut rows = vec![(second.map_or("Cluster", |(first, ..)| first).to_owned(), self.describe_cluster())];
-        rows.extend(second.map(|(_, name, brokers)| (name.to_owned(), text::count(brokers, "broker"))));
+        rows.extend(second.map(|(_, name, brokers)| (name.to_owned(), self.describe_second_cluster(brokers))));
         for (name, partitions, replicas) in self.topics() {
             let mut about = format!("{}, {}", text::count(partitions, "partition"), text::count(replicas, "replica"));
             if let Some(count) = self.topic_config(name, "min.insync.replicas") {
@@ -202,6 +231,19 @@ impl SetUp {
             0 => brokers,
             count => format!("{brokers} in {}", text::count(count, "zone")),
         }
+    }
+
+    fn describe_second_cluster(&self, brokers: i32) -> String {
+        let mut about = text::count(brokers, "broker");
+        let link = self.actions.iter().rev().find_map(|action| match action {
+            Action::Cluster(ClusterAction::SetLink { latency, bandwidth }) => Some((latency, bandwidth)),
+            _ => None,
+        });
+        if let Some((latency, bandwidth)) = link {
+            about += &format!(", {} away", text::duration(latency.as_micros() as u64));
+            about.extend(bandwidth.map(|bytes| format!(", over {}/s", text::size(bytes))));
+        }
+        about
     }
 
     /// In the order of their first brokers.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use shore_base::{Duration, Uuid, WallTime};
-use shore_experiment::compare::{self, Comparison, Measure};
+use shore_experiment::compare::{self, Comparison, Measure, Results};
 use shore_experiment::scenario::{DISK_BYTES, RunLog, Scenario, SetUp, node_configs};
 use shore_history::rebuild::has_same_files;
 use shore_history::reload::Reload;
@@ -410,4 +410,27 @@ fn a_group_that_stands_by_has_no_lag_in_the_metrics() {
     let west = pair.0.world().side(Side::Second);
     assert!(ledger(west).lags(west).iter().any(|lag| lag.lag > 0));
     assert!(ledger(west).metrics().traffic(0..100, None).lags.is_empty());
+}
+
+#[test]
+fn the_backlog_of_a_failover_counts_as_lag_even_if_it_is_read_at_once() {
+    let no_offsets = MIRROR.replace("offsets.enabled=true", "offsets.enabled=false");
+    for mirror in [MIRROR, &no_offsets] {
+        let pair = Pair::start(&[mirror, PRODUCER, CONSUMER, "7", "fail-over from=east", "10"]);
+        let [_, handled_twice, _] = pair.report();
+        let lags = ledger(pair.0.world().side(Side::Second)).metrics().traffic(0..100, Some("east.orders")).lags;
+        assert!(handled_twice > 100, "{handled_twice}");
+        assert!((handled_twice..handled_twice + 5).contains(&lags[0].1), "{lags:?} for {handled_twice}: {mirror}");
+    }
+}
+
+#[test]
+fn a_report_has_the_link_and_the_settings_of_mirror_maker_without_its_logins() {
+    let text = "shore-script 1\nadd-cluster brokers=1\nset-cluster-link latency=80ms bandwidth=5000000\n\
+        start-mirror-maker config.clusters=east,west config.east->west.enabled=true config.east->west.topics=orders \
+        config.offset.lag.max=7 config.east.sasl.jaas.config=secret config.offset.flush.interval.ms=5";
+    let markdown = Results::default().report(&Comparison::parse(text).unwrap(), "Failover", [0, 1]).to_markdown(None);
+    assert!(markdown.contains("- `west` 1 broker, 80 ms away, over 5.0 MB/s\n"), "{markdown}");
+    // The flush interval lacks the prefix of a cluster, so it has no effect.
+    assert!(markdown.contains("MirrorMaker's settings: east->west.topics=orders, offset.lag.max=7.\n"), "{markdown}");
 }
