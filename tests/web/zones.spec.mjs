@@ -23,9 +23,9 @@ const zone = (page, name) => page.getByRole('region', { name: `Zone ${name}`, ex
 const button = (within, name) => within.getByRole('button', { name, exact: true });
 
 const THREE_ZONES = [
-  'assign-racks racks=az-a,az-b,az-c selector=true',
+  'assign-racks racks=eu-west-1a,eu-west-1b,eu-west-1c selector=true',
   '@25s create-topic name=orders partitions=6 replication=3 config.min.insync.replicas=2',
-  'set-zone of=app zone=az-b',
+  'set-zone of=app zone=eu-west-1b',
   'add-producer name=shop topic=orders rate=40 keys=60 size=1000',
   'add-producer name=app topic=orders rate=20 keys=60 size=1000',
   'add-consumer name=billing-2 group=billing topics=orders',
@@ -38,9 +38,9 @@ test('three zones fit a laptop, and their traffic has a price', LONG, async ({ p
   await button(page, 'Dismiss').click();
   await setSpeed(page, 5);
   await waitForClock(page, 45);
-  await zone(page, 'az-b').getByText('4 of them in other zones').waitFor();
-  await zone(page, 'az-c').getByText('Reads from 4 followers and 2 leaders').waitFor();
-  await zone(page, 'az-c').getByText('All in this zone').waitFor();
+  await zone(page, 'eu-west-1b').getByText('4 of them in other zones').waitFor();
+  await zone(page, 'eu-west-1c').getByText('Reads from 4 followers and 2 leaders').waitFor();
+  await zone(page, 'eu-west-1c').getByText('All in this zone').waitFor();
 
   await showTab(page, 'Metrics');
   await button(page, 'Between zones').click();
@@ -56,18 +56,20 @@ test('three zones fit a laptop, and their traffic has a price', LONG, async ({ p
   await page.getByText('scaled to 100 times the simulated traffic').waitFor();
   assert.ok((await dollars()) > 1000);
 
-  await button(page, 'Kill zone az-a').click();
-  await zone(page, 'az-a').getByText('1 client down').waitFor();
+  await button(page, 'Kill zone eu-west-1a').click();
+  await zone(page, 'eu-west-1a').getByText('1 client down').waitFor();
   await button(page, 'Consumer search-3').click();
   await takePicture(page, 'zones-down');
-  await panel(page).getByLabel('Zone').selectOption('az-b');
-  await button(zone(page, 'az-b'), 'Consumer search-3').waitFor();
+  await panel(page).getByLabel('Zone').selectOption('eu-west-1b');
+  await button(zone(page, 'eu-west-1b'), 'Consumer search-3').waitFor();
   await page.emulateMedia({ colorScheme: 'dark' });
   await page.keyboard.press('Escape');
   await page.setViewportSize({ width: 390, height: 844 });
-  await page.getByText('in zone az-b').first().waitFor();
+  await page.getByText('in zone eu-west-1b').first().waitFor();
   await takePicture(page, 'zones-phone');
   await assertLayout(page, 'three zones on a phone');
+  const isCut = (heading) => heading.scrollWidth > heading.clientWidth;
+  for (const heading of await page.locator('.zone h3').all()) assert.ok(!(await heading.evaluate(isCut)));
 });
 
 test('zones keep their clients, latencies and faults after a reload', LONG, async ({ page }) => {

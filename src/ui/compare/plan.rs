@@ -79,8 +79,9 @@ fn set_up(set_up: &SetUp) -> Html {
     if parts.len() <= MAX_OPEN_PARTS {
         return list;
     }
+    let has_two_clusters = set_up.second_cluster().is_some();
     let counts = [
-        text::count(set_up.brokers, "broker"),
+        if has_two_clusters { "2 clusters".to_owned() } else { text::count(set_up.brokers, "broker") },
         text::count(set_up.topics().count(), "topic"),
         text::count(set_up.groups().len(), "group"),
     ];

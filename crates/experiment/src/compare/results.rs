@@ -212,7 +212,6 @@ impl Results {
         steps.push((clock(scenario.end), "End".to_owned()));
         let mut notes = vec![MODEL.to_owned()];
         notes.extend(comparison.notes());
-        notes.extend(scenario.set_up.mirror_maker_note());
         notes.extend(self.cost_note(pricing));
         Report {
             title: title.to_owned(),
@@ -265,6 +264,7 @@ impl Comparison {
             }
         }
         let mut notes = vec![timeouts_note(&timeouts)];
+        notes.extend(self.scenario.set_up.mirror_maker_note());
         if set_ups.iter().flat_map(SetUp::producers).any(|spec| spec.compression != shore_sim::Codec::None) {
             notes.push("The records are generated, so your own will compress differently.".to_owned());
         }

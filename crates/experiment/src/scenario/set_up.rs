@@ -83,7 +83,7 @@ impl SetUp {
     }
 
     /// The names of the first and the second cluster, and the brokers of the second.
-    pub(crate) fn second_cluster(&self) -> Option<(&str, &str, i32)> {
+    pub fn second_cluster(&self) -> Option<(&str, &str, i32)> {
         self.actions.iter().find_map(|action| match action {
             Action::Cluster(ClusterAction::Add { name, first, brokers }) => Some((&**first, &**name, *brokers)),
             _ => None,
@@ -97,7 +97,7 @@ impl SetUp {
         })
     }
 
-    /// The sentence for a report that lists the important settings of MirrorMaker. `None` without MirrorMaker.
+    /// The sentence that lists the important settings of MirrorMaker. `None` without MirrorMaker.
     pub(crate) fn mirror_maker_note(&self) -> Option<String> {
         let config = self.mirror_properties()?;
         let unused = MirrorProperties::read(config).ok()?.unused_keys();
@@ -109,7 +109,7 @@ impl SetUp {
             }
         }
         let listed = if settings.is_empty() { "Kafka's defaults".to_owned() } else { settings.join(", ") };
-        Some(format!("MirrorMaker's settings: {listed}."))
+        Some(format!("MirrorMaker is set up with {listed}."))
     }
 
     /// When the system has reached its usual state, so that the first fault can happen.

@@ -432,5 +432,5 @@ fn a_report_has_the_link_and_the_settings_of_mirror_maker_without_its_logins() {
     let markdown = Results::default().report(&Comparison::parse(text).unwrap(), "Failover", [0, 1]).to_markdown(None);
     assert!(markdown.contains("- `west` 1 broker, 80 ms away, over 5.0 MB/s\n"), "{markdown}");
     // The flush interval lacks the prefix of a cluster, so it has no effect.
-    assert!(markdown.contains("MirrorMaker's settings: east->west.topics=orders, offset.lag.max=7.\n"), "{markdown}");
+    assert!(markdown.contains("is set up with east->west.topics=orders, offset.lag.max=7.\n"), "{markdown}");
 }
