@@ -101,7 +101,7 @@ const verdictOf = (code, signal) =>
 
 /** Runs tests against one side. A test that fails while others run is retried alone. If it passes then, it is flaky. */
 async function runTests(suite, tests, side, installDir) {
-  const logs = join(installDir, 'logs', side.folder);
+  const logs = join(TARGET, 'suites', suite.name, 'logs', side.folder);
   mkdirSync(logs, { recursive: true });
   const results = new Map();
   const groups = Object.entries(suite.settings).flatMap(([setting, configs]) =>

@@ -3,7 +3,7 @@ import * as plaintext from '../kafka-python/suite.mjs';
 
 export { atOnce, command, install, needs, notes, settings, verdict } from '../kafka-python/suite.mjs';
 
-export const about = "kafka-python's integration tests (3.0.12) over SASL_SSL, with SCRAM-SHA-512 and an authorizer";
+export const about = "kafka-python's integration tests (3.0.13) over SASL_SSL, with SCRAM-SHA-512 and an authorizer";
 export const installation = 'kafka-python';
 export const locks = plaintext.locks.map((file) => `../kafka-python/${file}`);
 

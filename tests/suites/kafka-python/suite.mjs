@@ -8,7 +8,7 @@ export { install } from './install.mjs';
 const VERSION = '4.3.1';
 const FOLDER = 'test/integration';
 
-export const about = "kafka-python's own integration tests (3.0.12)";
+export const about = "kafka-python's own integration tests (3.0.13)";
 export const needs = ['python3'];
 export const locks = ['install.mjs', 'requirements.txt', 'source.txt', 'service.py', 'running_broker.py'];
 export const atOnce = 3;

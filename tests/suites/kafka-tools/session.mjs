@@ -47,6 +47,7 @@ const PLACEHOLDERS = [
 ];
 
 const sortList = (list) => list.split(', ').sort().join(', ');
+const sortFields = (fields) => fields.split(',').sort().join(',');
 
 /** Normalizes a line of output. Columns keep their width, except for the padding of values whose length varies. */
 function normalizeLine(line) {
@@ -61,6 +62,8 @@ function normalizeLine(line) {
   if (line.startsWith('| Option ')) line = line.replace(/\[[a-z-]+\](, \[[a-z-]+\])+/g, sortList);
   if (/^\| (Quota|SCRAM credential) configs /.test(line)) line = line.replace(/(?<= are ).*/, sortList);
   if (line.startsWith('| ResourceType ')) line = line.replace(/(?<=\[).*(?=\]$)/, sortList);
+  // Jackson finds these fields by reflection, whose order depends on the JVM.
+  if (line.includes('"producer_send_success"')) line = line.replace(/"(offset|topic|partition)":.*(?=\}$)/, sortFields);
   return line.replace(/\b(N|TIME|CONTROLLER|ID) +\t/g, '$1\t').trimEnd();
 }
 
