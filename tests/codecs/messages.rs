@@ -21,19 +21,8 @@ const MESSAGES: usize = 10;
 fn requests_and_responses_match_an_independent_codec() {
     let mut comparison = Comparison::default();
     visit(&mut comparison);
-    // The other codec has the schemas of Kafka 4.1, which lack these versions. vectors.rs covers them.
-    let missing = [
-        ("ApiVersions", vec![5]),
-        ("BrokerHeartbeat", vec![2]),
-        ("DeleteGroups", vec![3]),
-        ("DescribeLogDirs", vec![5]),
-        ("InitProducerId", vec![6]),
-        ("ListOffsets", vec![11]),
-        ("OffsetCommit", vec![10]),
-        ("OffsetFetch", vec![10]),
-        ("TxnOffsetCommit", vec![6]),
-        ("WriteTxnMarkers", vec![2]),
-    ];
+    // The other codec lacks this version. vectors.rs covers it.
+    let missing = [("InitProducerId", vec![6])];
     assert_eq!(comparison.missing, BTreeMap::from(missing));
     assert!(comparison.compared >= 2 * MESSAGES * 100, "only {} messages were compared", comparison.compared);
 }
