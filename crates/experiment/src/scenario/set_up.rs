@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use shore_base::{Duration, Uuid, WallTime};
 use shore_broker::NodeConfig;
-use shore_connect::mirror::MirrorProperties;
 use shore_history::recording::Setup;
 use shore_history::reload::set_rack;
 use shore_sim::layout::{Layout, base_config, on_localhost};
@@ -26,13 +25,14 @@ const MIRROR_INTERVAL_SECONDS: u64 = 60;
 /// A scenario does not wait for longer intervals, because its length has a limit.
 const MAX_MIRROR_INTERVAL_SECONDS: u64 = 300;
 /// How the keys of an `mm2.properties` end that decide what a failover loses and repeats. A report leaves out the
-/// others, because a pasted file can have passwords.
+/// others, because a pasted file can have passwords. Asking the connectors which keys they read would add all of
+/// Kafka Connect to the wasm of the UI.
 const REPORTED_MIRROR_KEYS: [&str; 9] = [
     "topics",
     "groups",
     ".exclude",
     ".interval.seconds",
-    "offset.flush.interval.ms",
+    ".offset.flush.interval.ms",
     "offset.lag.max",
     "sync.group.offsets.enabled",
     "isolation.level",
@@ -99,12 +99,9 @@ impl SetUp {
 
     /// The sentence that lists the important settings of MirrorMaker. `None` without MirrorMaker.
     pub(crate) fn mirror_maker_note(&self) -> Option<String> {
-        let config = self.mirror_properties()?;
-        let unused = MirrorProperties::read(config).ok()?.unused_keys();
         let mut settings = Vec::new();
-        for (key, value) in config {
-            let is_reported = REPORTED_MIRROR_KEYS.iter().any(|suffix| key.ends_with(suffix));
-            if is_reported && !unused.contains(&key.as_str()) {
+        for (key, value) in self.mirror_properties()? {
+            if REPORTED_MIRROR_KEYS.iter().any(|suffix| key.ends_with(suffix)) {
                 settings.push(format!("{key}={value}"));
             }
         }

@@ -76,7 +76,7 @@ impl<'a> MirrorProperties<'a> {
     }
 
     /// The keys that neither a worker nor a connector reads.
-    pub fn unused_keys(&self) -> Vec<&'a str> {
+    pub(crate) fn unused_keys(&self) -> Vec<&'a str> {
         let mut used = BTreeSet::from(["clusters".to_owned()]);
         for flow in self.directions() {
             used.insert(format!("{flow}.enabled"));
