@@ -66,8 +66,8 @@ impl Ledger {
         lags
     }
 
-    /// The samples of the lag leave out a group that stands by. After a failover, it can read its whole backlog before
-    /// the next sample, so the backlog is added when it gets its first record, which has this offset.
+    /// Records a group's backlog when it first reads a copied partition, starting at `offset`. Until then the group
+    /// stands by and is not sampled, and after a failover it can read the whole backlog before the next sample.
     pub(crate) fn record_first_lag(&mut self, now: Instant, actor: ActorId, partition: PartitionName, offset: i64) {
         let Some(consumption) = self.clients.get(&actor).and_then(|client| client.consumption.as_ref()) else { return };
         let group = &consumption.group;

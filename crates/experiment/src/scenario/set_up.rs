@@ -24,9 +24,9 @@ const CACHE_BYTES: u64 = 8 << 20;
 const MIRROR_INTERVAL_SECONDS: u64 = 60;
 /// A scenario does not wait for longer intervals, because its length has a limit.
 const MAX_MIRROR_INTERVAL_SECONDS: u64 = 300;
-/// How the keys of an `mm2.properties` end that decide what a failover loses and repeats. A report leaves out the
-/// others, because a pasted file can have passwords. Asking the connectors which keys they read would add all of
-/// Kafka Connect to the wasm of the UI.
+/// The suffixes of the `mm2.properties` keys that affect a failover. A report shows only these, because a pasted file
+/// can have passwords. The list is fixed, because asking the connectors for their keys would link Kafka Connect into
+/// the UI's wasm.
 const REPORTED_MIRROR_KEYS: [&str; 9] = [
     "topics",
     "groups",
