@@ -50,13 +50,13 @@ jobs:
           - browsers
           - release
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - uses: ./.github/actions/setup
-      - uses: actions/setup-java@v4
+      - uses: actions/setup-java@v6
         with:
           distribution: temurin
           java-version: 25
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with:
           go-version-file: tests/clients/franz-go/go.mod
           cache: false
@@ -69,7 +69,7 @@ jobs:
         run: pg_config --bindir >> "$GITHUB_PATH"
       - run: cargo xtask test --long --strict ${{ matrix.part }}
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: logs-${{ matrix.part }}
           path: |

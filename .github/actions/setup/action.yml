@@ -7,11 +7,11 @@ runs:
     - run: rustup toolchain install
       shell: bash
     - uses: Swatinem/rust-cache@v2
-    - uses: cargo-bins/cargo-binstall@v1.15.7
-    - uses: actions/setup-node@v4
+    - uses: cargo-bins/cargo-binstall@v1.31.0
+    - uses: actions/setup-node@v7
       with:
         node-version: 26
-    - uses: actions/setup-python@v5
+    - uses: actions/setup-python@v7
       with:
         python-version-file: .python-version
     # The runner has Chrome with a matching chromedriver. Ubuntu's own Chromium is a snap.
