@@ -7,4 +7,4 @@ from .producer import KafkaProducer
 from .serializer import DefaultSerializer, Deserializer, JsonSerializer, Serializer
 from .structs import ConsumerGroupMetadata, IsolationLevel, OffsetAndMetadata, TopicPartition
 
-__version__ = "3.0.12"
+__version__ = "3.0.13"

@@ -9,7 +9,7 @@ from .errors import KafkaConfigurationError, _converting_failures
 COMMON = {
     "bootstrap_servers": "localhost",
     "bootstrap_timeout_ms": 30_000,
-    "client_id": "kafka-python-3.0.12",
+    "client_id": "kafka-python-3.0.13",
     "request_timeout_ms": 30_000,
     "retry_backoff_ms": 100,
     "metadata_max_age_ms": 300_000,
