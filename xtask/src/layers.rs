@@ -63,7 +63,7 @@ const MAY_USE: &[(&str, &[&[&str]])] = &[
     ("shore-web", &[CORE, AROUND_WORLD]),
     ("shore", &[CORE, &["shore-cli", "shore-live"]]),
     ("shore-fuzz", &[CORE]),
-    ("bench-wasm", &[CORE, &["shore-web"]]),
+    ("bench-wasm", &[CORE, &["shore-ledger", "shore-web"]]),
     ("codec-tests", &[&["shore-base", "shore-wire"]]),
     ("xtask", &[]),
     ("shore-js", &[CORE, AROUND_WORLD, &["shore-cli", "shore-live", "shore-web"]]),

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use shore_base::Uuid;
 use shore_broker::CONTROLLERS;
+use shore_ledger::WithLedger;
 use shore_sim::layout::{Layout, base_config, on_own_host};
 use shore_sim::snapshot::{ActorSnapshot, ActorState};
 use shore_sim::{Action, ConsumerSpec, Disk, DiskModel, ProducerSpec, Rate, World};
@@ -35,7 +36,17 @@ pub fn events(brokers: usize, _: &dyn Fn() -> f64) -> Vec<(&'static str, f64)> {
 /// Runs a cluster whose topic has a partition for each broker. With a rate, a producer writes this many records per
 /// second, and a consumer reads them.
 pub fn run(brokers: usize, rate: u64) -> Cost {
+    measure(start(brokers), brokers, rate)
+}
+
+/// Like [`run`], in a world that tracks each record, as those of the page do.
+pub fn run_with_ledger(brokers: usize, rate: u64) -> Cost {
     let mut world = start(brokers);
+    world.keep_ledger();
+    measure(world, brokers, rate)
+}
+
+fn measure(mut world: World, brokers: usize, rate: u64) -> Cost {
     let create = format!("create-topic name={TOPIC} partitions={brokers}");
     world.act(create.parse().expect("an action")).expect("the topic is new");
     if rate > 0 {

@@ -43,8 +43,13 @@ fn main() {
 
 /// Prints how much faster than real time simulated clusters run.
 fn simulate(rounds: usize) {
-    for (rate, load, goal) in [(0, "idle", ">= 1000x"), (cluster::RATE, "100 records per second", ">= 200x")] {
-        let second = median(&mut (0..rounds).map(|_| cluster::run(3, rate).second).collect::<Vec<_>>());
+    let cases: [(fn() -> cluster::Cost, _, _); _] = [
+        (|| cluster::run(3, 0), "idle", ">= 1000x"),
+        (|| cluster::run(3, cluster::RATE), "100 records per second", ">= 200x"),
+        (|| cluster::run_with_ledger(3, cluster::RATE), "100 records per second and a ledger", ""),
+    ];
+    for (run, load, goal) in cases {
+        let second = median(&mut (0..rounds).map(|_| run().second).collect::<Vec<_>>());
         let speed = 1e3 / second;
         println!(
             "| a simulated second of 3 brokers and 3 controllers, {load} | {second:.2} ms | 1000 ms | {speed:.0}x | {goal} |"
