@@ -4,6 +4,9 @@
 #[cfg(target_arch = "wasm32")]
 mod worker;
 
+// This crate is empty, and only selects features. Without this line, Cargo warns that it is unused.
+#[cfg(target_arch = "wasm32")]
+use kafka_shore as _;
 // Links the exports of the npm package, which the editor calls.
 #[cfg(target_arch = "wasm32")]
 use shore_js as _;
