@@ -13,8 +13,12 @@ const REST = 'page-core_rest.wasm';
 /** A profile has a hash of the module, and then a number for each function, which is 0 unless it was called. */
 const PROFILE_HEADER_BYTES = 8;
 
-/** The callbacks of timers and of IndexedDB, and their destructors. Which of them run depends on the browser's timing. */
-const CALLBACK = /wasm_bindgen::convert::closures::/;
+/**
+ * The callbacks of timers and of IndexedDB, and their destructors. Which of them run depends on the browser's timing.
+ * The browser enters through functions of the first kind. They call those of the second through a vtable, which the call
+ * graph does not show.
+ */
+const CALLBACKS = [/wasm_bindgen::convert::closures::/, /wasm_bindgen::closure::WasmClosureFnOnce/];
 
 /** Whether these run depends on chance and on sizes: a map splits a node, a vector grows, a value is dropped. */
 const LIBRARY_FUNCTION = /^<?(core|alloc|std|bytes|smallvec|talc|shore_base|futures_\w+|js_sys|wasm_bindgen\w*)::/;
@@ -36,10 +40,7 @@ export function splitCore(assets, names, lesson) {
   const core = join(assets, CORE);
   try {
     const profile = recordProfile(assets, folder, lesson);
-    if (!names.some((name) => CALLBACK.test(name))) {
-      throw new Error(`no function name matches ${CALLBACK}; adapt scripts/split-core.mjs to the compiler's names`);
-    }
-    for (const [index, name] of names.entries()) if (CALLBACK.test(name)) mark(profile, index);
+    for (const pattern of CALLBACKS) addMatches(profile, names, pattern);
     const sizes = readFunctionSizes(readFileSync(core));
     const isFromLibrary = (name) => LIBRARY_FUNCTION.test(name) || METHOD_OF_PRIMITIVE.test(name);
     const isLikely = (index) => isFromLibrary(names[index]) || sizes[index] < SMALL_FUNCTION_BYTES;
@@ -68,6 +69,13 @@ function recordProfile(assets, folder, lesson) {
   copyFileSync(join(assets, 'page-core.js'), join(folder, 'bindings.mjs'));
   run(process.execPath, [fileURLToPath(new URL('first-visits.mjs', import.meta.url)), folder, lesson]);
   return readFileSync(join(folder, 'profile'));
+}
+
+function addMatches(profile, names, pattern) {
+  if (!names.some((name) => pattern.test(name))) {
+    throw new Error(`no function name matches ${pattern}; adapt scripts/split-core.mjs to the compiler's names`);
+  }
+  for (const [index, name] of names.entries()) if (pattern.test(name)) mark(profile, index);
 }
 
 /** Marks the likely functions that a marked function can call, as if they had run. */
