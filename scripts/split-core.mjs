@@ -26,6 +26,9 @@ const LIBRARY_FUNCTION = /^<?(core|alloc|std|bytes|smallvec|talc|shore_base|futu
 /** Methods of the standard library whose names do not begin with a crate: `<str>::split`, `<[u8] as Ord>::cmp`. */
 const METHOD_OF_PRIMITIVE = /^<+(\[|\w+[ >])/;
 
+/** A checkpoint clones the world, with whichever requests happen to be in flight. */
+const CLONE = / as core::clone::Clone>::clone/;
+
 /** Smaller functions add little to the first module. Most compare, decode or look up a value, in a rare branch. */
 const SMALL_FUNCTION_BYTES = 400;
 
@@ -42,8 +45,8 @@ export function splitCore(assets, names, lesson) {
     const profile = recordProfile(assets, folder, lesson);
     for (const pattern of CALLBACKS) addMatches(profile, names, pattern);
     const sizes = readFunctionSizes(readFileSync(core));
-    const isFromLibrary = (name) => LIBRARY_FUNCTION.test(name) || METHOD_OF_PRIMITIVE.test(name);
-    const isLikely = (index) => isFromLibrary(names[index]) || sizes[index] < SMALL_FUNCTION_BYTES;
+    const runsByChance = (name) => [LIBRARY_FUNCTION, METHOD_OF_PRIMITIVE, CLONE].some((kind) => kind.test(name));
+    const isLikely = (index) => runsByChance(names[index]) || sizes[index] < SMALL_FUNCTION_BYTES;
     addCallees(profile, readCallGraph(core), isLikely);
     writeFileSync(join(folder, 'profile'), profile);
     run('wasm-split', [core, `--profile=${join(folder, 'profile')}`, '-o1', core, '-o2', join(assets, REST)]);

@@ -17,7 +17,9 @@ pub fn first_visits(lesson: &str) -> Array {
     let fast = || act("set-speed speed=10000%");
     let leave = [act("pause"), vec![ToWorker::Suspend, ToWorker::Resume]].concat();
     let sandbox = [start(Start::Stored), fast(), watch(8), kill_and_start(1), leave];
-    let reload = [start(Start::Stored), fast(), watch(3), kill_and_start(2)];
+    // On a busy machine, the rebuild of the history only catches up with a cluster that is paused.
+    let catch_up = [act("pause"), watch(16)].concat();
+    let reload = [start(Start::Stored), fast(), watch(3), kill_and_start(2), catch_up];
     let step = [command(Command::ShowSolution), fast(), watch(2), act("resume")].concat();
     let lesson = [start(Start::Lesson { file: lesson.into(), saved: None }), vec![step; LESSON_STEPS].concat()];
     let encode_all = |messages: Vec<ToWorker>| -> Array {
