@@ -15,8 +15,8 @@ const PROFILE_HEADER_BYTES = 8;
 
 /**
  * The callbacks of timers and of IndexedDB, and their destructors. Which of them run depends on the browser's timing.
- * The browser enters through functions of the first kind. They call those of the second through a vtable, which the call
- * graph does not show.
+ * The body of a one-shot callback needs its own pattern, because it is called through a vtable, which the call graph
+ * does not show.
  */
 const CALLBACKS = [/wasm_bindgen::convert::closures::/, /wasm_bindgen::closure::WasmClosureFnOnce/];
 
@@ -74,6 +74,7 @@ function recordProfile(assets, folder, lesson) {
   return readFileSync(join(folder, 'profile'));
 }
 
+/** Marks the functions whose names match, as if they had run. */
 function addMatches(profile, names, pattern) {
   if (!names.some((name) => pattern.test(name))) {
     throw new Error(`no function name matches ${pattern}; adapt scripts/split-core.mjs to the compiler's names`);
