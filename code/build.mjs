@@ -35,7 +35,7 @@ export async function buildEditor(assets) {
   await bundle('pane.ts', { format: 'esm', define: { SAMPLE_SOURCES: JSON.stringify(samples) } });
 
   // js/src imports the bindings from js/src/wasm, which exists only after a build of the npm package.
-  const bindings = join(assets, 'page-core.js');
+  const bindings = join(assets, 'worker.js');
   const useTrunkBindings = {
     name: 'use-trunk-bindings',
     setup: (plugin) => plugin.onResolve({ filter: /\/wasm\/kafka_shore\.js$/ }, () => ({ path: bindings })),

@@ -3,7 +3,7 @@
 //   node first-visits.mjs FOLDER LESSON
 //
 // FOLDER has core.wasm and bindings.mjs, and gets the file `profile`. This process takes the place of the page's worker,
-// and crates/page-core/src/worker/first_visits.rs has the messages of the page.
+// and crates/worker/src/first_visits.rs has the messages of the page.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';

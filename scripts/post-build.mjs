@@ -39,10 +39,10 @@ writePages();
 await writeServiceWorker();
 
 async function writeAssets() {
-  const bindings = join(assets, 'page-core.js');
+  const bindings = join(assets, 'worker.js');
   extendBindings(bindings);
   await Promise.all([isRelease && prepareModules(), buildEditor(assets), hasPython && buildPython(assets)]);
-  await bundle('worker_loader.js', { format: 'esm', alias: { 'page-core': bindings } });
+  await bundle('worker_loader.js', { format: 'esm', alias: { 'worker': bindings } });
   rmSync(bindings);
   await bundle('styles/index.css');
   copyFileSync(source('www/icons/shore.svg'), join(assets, 'shore.svg'));
@@ -56,7 +56,7 @@ async function writeAssets() {
 }
 
 async function prepareModules() {
-  const [names] = await Promise.all(['page-core_bg.wasm', 'app_bg.wasm'].map((name) => shrinkWasm(join(assets, name))));
+  const [names] = await Promise.all(['worker_bg.wasm', 'app_bg.wasm'].map((name) => shrinkWasm(join(assets, name))));
   // A package and a program have their files at hand, and the package needs the whole core for its own clusters.
   if (process.env.SHORE_ONE_MODULE) return;
   if (!canSplit()) return console.log("For a faster first visit, put Binaryen's wasm-split on PATH.");

@@ -7,8 +7,8 @@ import { fileURLToPath } from 'node:url';
 
 import { readFunctionSizes } from './wasm-sections.mjs';
 
-const CORE = 'page-core_bg.wasm';
-const REST = 'page-core_rest.wasm';
+const CORE = 'worker_bg.wasm';
+const REST = 'worker_rest.wasm';
 
 /** A profile has a hash of the module, and then a number for each function, which is 0 unless it was called. */
 const PROFILE_HEADER_BYTES = 8;
@@ -60,7 +60,7 @@ export function splitCore(assets, names, lesson) {
  * and then calls that function. A host supplies the rest with `provideRest`.
  */
 export function extendBindings(path) {
-  const imports = '"./page-core_bg.js": import0,';
+  const imports = '"./worker_bg.js": import0,';
   const bindings = readFileSync(path, 'utf8');
   if (!bindings.includes(imports)) throw new Error(`wasm-bindgen's output has changed: ${path} lacks ${imports}`);
   const extension = readFileSync(new URL('../www/placeholders.js', import.meta.url), 'utf8');
@@ -69,7 +69,7 @@ export function extendBindings(path) {
 
 function recordProfile(assets, folder, lesson) {
   run('wasm-split', [join(assets, CORE), '--instrument', '-o', join(folder, 'core.wasm')]);
-  copyFileSync(join(assets, 'page-core.js'), join(folder, 'bindings.mjs'));
+  copyFileSync(join(assets, 'worker.js'), join(folder, 'bindings.mjs'));
   run(process.execPath, [fileURLToPath(new URL('first-visits.mjs', import.meta.url)), folder, lesson]);
   return readFileSync(join(folder, 'profile'));
 }

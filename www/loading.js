@@ -6,7 +6,7 @@ import { loadRest } from './rest.js';
 import { currentPath, isEmbedded, liveToken } from './urls.js';
 import { startFirstWorker } from './workers.js';
 
-const CORE = 'page-core_bg.wasm';
+const CORE = 'worker_bg.wasm';
 const UI = 'app_bg.wasm';
 
 const isParsed = new Promise((resolve) => addEventListener('DOMContentLoaded', resolve));

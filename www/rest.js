@@ -1,7 +1,7 @@
 // Downloads the rest of the core in the background, if this build has split it (scripts/split-core.mjs).
 import { assetUrl, compile, fetchAsset, hasAsset } from './assets.js';
 
-const REST = 'page-core_rest.wasm';
+const REST = 'worker_rest.wasm';
 
 /** `undefined` if the core is one module. */
 export const restUrl = hasAsset(REST) ? assetUrl(REST) : undefined;

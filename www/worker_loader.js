@@ -1,5 +1,5 @@
-// Starts the cluster's worker (crates/page-core/src/worker) with the modules that www/workers.js sends.
-import init, { provideRest, runWorker } from 'page-core';
+// Starts the cluster's worker (crates/worker/src) with the modules that www/workers.js sends.
+import init, { provideRest, runWorker } from 'worker';
 
 const RETRY_MILLIS = 1_000;
 

@@ -24,7 +24,7 @@ jobs:
         if: github.ref_type == 'tag'
         run: |
           test "$GITHUB_REF_NAME" = "v$(node -p "require('./js/package.json').version")"
-          test "$GITHUB_REF_NAME" = "v$(cargo pkgid -p shore | sed 's/.*@//')"
+          test "$GITHUB_REF_NAME" = "v$(cargo pkgid -p shore-server | sed 's/.*@//')"
       - name: Build and test the page and the npm package
         run: cargo xtask test --long --strict release
       - run: npm pack --pack-destination target ./js

@@ -4,8 +4,8 @@ import { isPython } from './python/types.js';
 import { isEnd, type Entry, type Start, type Task } from './sandbox/messages.js';
 
 /** The cluster's worker runs the same module, so the browser has it in its cache. */
-const CORE = 'page-core_bg.wasm';
-const REST = 'page-core_rest.wasm';
+const CORE = 'worker_bg.wasm';
+const REST = 'worker_rest.wasm';
 
 // Defined in www/page.js.
 declare function assetUrl(name: string): string;

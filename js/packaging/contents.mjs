@@ -9,7 +9,7 @@ const ALLOWED = [
   /^dist\/(node|browser)-[A-Z0-9]+\.js$/,
   /^dist\/(node|slim-node|core|register)\.cjs$/,
   /^dist\/kafka-shore\.wasm$/,
-  /^dist\/page\/(?!.*page-core_bg)/,
+  /^dist\/page\/(?!.*worker_bg)/,
   /^dist\/types(-cjs)?\/.+\.d\.ts$/,
   /^dist\/types-cjs\/package\.json$/,
 ];

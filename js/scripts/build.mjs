@@ -26,7 +26,7 @@ async function build({ isDev }) {
   rmSync(dist, { recursive: true, force: true });
   mkdirSync(dist, { recursive: true });
   buildCore(isDev);
-  if (isDev) cpSync(join(glue, 'page-core_bg.wasm'), core);
+  if (isDev) cpSync(join(glue, 'worker_bg.wasm'), core);
   else copyPage();
   await buildHost();
   buildTypes();
@@ -39,7 +39,7 @@ function copyPage() {
   const isNeeded = (path) => !['docs', 'service_worker.js', 'sitemap.xml'].some((name) => path === join(page, name));
   cpSync(page, join(dist, 'page'), { recursive: true, filter: isNeeded });
   const assets = join(dist, 'page', 'assets');
-  const pageCore = readdirSync(assets).find((name) => name.startsWith('page-core_bg-'));
+  const pageCore = readdirSync(assets).find((name) => name.startsWith('worker_bg-'));
   renameSync(join(assets, pageCore), core);
 }
 
@@ -75,15 +75,15 @@ function copyDocuments() {
  */
 function buildCore(isDev) {
   // The page's core includes the package's exports, so the package can serve the page with one core for both.
-  const selection = ['--package', 'page-core', '--target', 'wasm32-unknown-unknown'];
+  const selection = ['--package', 'shore-worker', '--target', 'wasm32-unknown-unknown'];
   run('cargo', ['build', '--locked', ...selection, '--profile', isDev ? 'dev' : 'wasm'], root);
-  const built = join(target, 'wasm32-unknown-unknown', isDev ? 'debug' : 'wasm', 'page-core.wasm');
+  const built = join(target, 'wasm32-unknown-unknown', isDev ? 'debug' : 'wasm', 'worker.wasm');
   // Bundlers would try to resolve the default module path.
   const options = ['--target=web', '--omit-default-module-path', '--remove-name-section'];
   // The name is a part of the module's imports, so it must be the one that Trunk uses.
-  run('wasm-bindgen', [...options, `--out-dir=${glue}`, '--out-name=page-core', built], root);
+  run('wasm-bindgen', [...options, `--out-dir=${glue}`, '--out-name=worker', built], root);
   for (const extension of ['js', 'd.ts']) {
-    renameSync(join(glue, `page-core.${extension}`), join(glue, `kafka_shore.${extension}`));
+    renameSync(join(glue, `worker.${extension}`), join(glue, `kafka_shore.${extension}`));
   }
 }
 

@@ -18,7 +18,7 @@ const TOPIC_ALREADY_EXISTS = 36;
 const PARENT_CHECK_MILLIS = 250;
 const NO_EXPORT =
   'only the native program can export: run `shore export DIR NEW_DIR` on the directory of --data. ' +
-  'The Python package kafka-shore has that program, and `cargo build --release -p shore` builds it';
+  'The Python package kafka-shore has that program, and `cargo build --release -p shore-server` builds it';
 
 async function main(args: string[]): Promise<void> {
   provideWasmFile(new URL('./kafka-shore.wasm', import.meta.url).href);

@@ -1,5 +1,5 @@
 // The JavaScript objects that the wasm core calls. Keep them in sync with the `extern` blocks in
-// crates/js/src/cluster.rs and crates/web/src/store/files.rs.
+// crates/npm-bindings/src/cluster.rs and crates/wasm-storage/src/store/files.rs.
 import type { ClientEvent } from './wasm/kafka_shore.js';
 
 /** Receives the outputs of a cluster. The methods must not throw. */

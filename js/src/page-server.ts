@@ -11,7 +11,7 @@ import type { Page, PageResponse } from './platform.js';
 import { adaptPageHtml, findPageFile } from './wasm/kafka_shore.js';
 
 /** The package has this file only once, under its own name. */
-const CORE = /^assets\/page-core_bg-\w+\.wasm$/;
+const CORE = /^assets\/worker_bg-\w+\.wasm$/;
 
 let coreFile: string | undefined;
 

@@ -20,7 +20,7 @@ export async function serve({ brokers = 1, config = {}, profile = 'debug' } = {}
   const path = join(target, profile, 'shore');
   if (!existsSync(path)) {
     throw new Error(
-      `${path} is missing; build it with: cargo build${profile === 'release' ? ' --release' : ''} -p shore`,
+      `${path} is missing; build it with: cargo build${profile === 'release' ? ' --release' : ''} -p shore-server`,
     );
   }
   const configs = Object.entries(config).flatMap(([name, value]) => ['--config', `${name}=${value}`]);

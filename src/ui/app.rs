@@ -6,9 +6,9 @@ use std::rc::{Rc, Weak};
 use gloo::timers::callback::Timeout;
 use gloo::timers::future::TimeoutFuture;
 use shore_lesson::UnexplainedTerms;
-use shore_page::protocol::{FromWorker, ProjectUpdate, Start, ToWorker};
-use shore_page::state::record_tools::TopicFormats;
-use shore_page::state::{App, Filter, FlowState, Msg, Source, Tab, WorkerState};
+use shore_page_model::protocol::{FromWorker, ProjectUpdate, Start, ToWorker};
+use shore_page_model::state::record_tools::TopicFormats;
+use shore_page_model::state::{App, Filter, FlowState, Msg, Source, Tab, WorkerState};
 use shore_view::message::Pricing;
 use yew::prelude::*;
 

@@ -8,7 +8,7 @@ use std::rc::Rc;
 use gloo::events::EventListener;
 use gloo::timers::callback::Timeout;
 use gloo::utils::window;
-use shore_page::state::Msg;
+use shore_page_model::state::Msg;
 
 use super::browser;
 

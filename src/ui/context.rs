@@ -3,8 +3,8 @@
 use std::cell::Cell;
 use std::rc::Rc;
 
-use shore_page::protocol::{Command, ToWorker};
-use shore_page::state::{App, Dialog, Guide, Msg, Question, Selection};
+use shore_page_model::protocol::{Command, ToWorker};
+use shore_page_model::state::{App, Dialog, Guide, Msg, Question, Selection};
 use shore_sim::{Action, AdminAction, ClientSpec, Side};
 use shore_view::message::Query;
 use yew::prelude::*;

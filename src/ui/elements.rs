@@ -3,8 +3,8 @@
 
 use std::rc::Rc;
 
-use shore_page::state::Guide;
-use shore_page::state::{Msg, Selection};
+use shore_page_model::state::Guide;
+use shore_page_model::state::{Msg, Selection};
 use shore_view::text;
 use yew::prelude::*;
 

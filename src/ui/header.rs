@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_page::protocol::{Origin, ProjectCommand};
-use shore_page::state::{Dialog, Source, WorkerState};
+use shore_page_model::protocol::{Origin, ProjectCommand};
+use shore_page_model::state::{Dialog, Source, WorkerState};
 use shore_view::message::{Clock, LiveStatus, Outage};
 use yew::prelude::*;
 

@@ -2,8 +2,8 @@
 
 use gloo::events::{EventListener, EventListenerOptions};
 use gloo::utils::{document_element, window};
-use shore_page::protocol::Command;
-use shore_page::state::{Dialog, FlowMsg, Msg};
+use shore_page_model::protocol::Command;
+use shore_page_model::state::{Dialog, FlowMsg, Msg};
 use shore_sim::{Action, ClockAction};
 use wasm_bindgen::prelude::*;
 use web_sys::{Element, HtmlElement, KeyboardEvent};

@@ -3,8 +3,8 @@
 use std::rc::Rc;
 
 use gloo::utils::window;
-use shore_page::protocol::{Start, StartError};
-use shore_page::state::{Dialog, WorkerState};
+use shore_page_model::protocol::{Start, StartError};
+use shore_page_model::state::{Dialog, WorkerState};
 use shore_view::text;
 use yew::prelude::*;
 

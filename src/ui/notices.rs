@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use gloo::timers::callback::Timeout;
-use shore_page::state::{Crash, Dialog, Msg, Notice};
+use shore_page_model::state::{Crash, Dialog, Msg, Notice};
 use shore_sim::{Action, ClockAction};
 use shore_view::message::{EventEntry, Screen, Storage};
 use shore_view::text;

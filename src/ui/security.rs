@@ -3,8 +3,8 @@
 use std::rc::Rc;
 
 use shore_lesson::SecurityPart;
-use shore_page::protocol::Command;
-use shore_page::state::{App, Dialog, RefreshKey};
+use shore_page_model::protocol::Command;
+use shore_page_model::state::{App, Dialog, RefreshKey};
 use shore_sim::{Action, SecurityAction};
 use shore_view::examples::SECURED_CLUSTER;
 use shore_view::message::{AclRow, AclStatus, ClientAccess, NeededAcl, Query, QuotaRow, SecurityPage, UserRow};

@@ -1,7 +1,7 @@
 //! The routes of the site. Each has a URL, so the back button and bookmarks work.
 
-use shore_page::protocol::Start;
-use shore_page::state::Source;
+use shore_page_model::protocol::Start;
+use shore_page_model::state::Source;
 use shore_sim::format_script;
 use shore_view::demo;
 use shore_wire::compress::Codec;

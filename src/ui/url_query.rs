@@ -1,6 +1,6 @@
 //! The query string of the URL: what is selected.
 
-use shore_page::state::{App, Msg, Selection};
+use shore_page_model::state::{App, Msg, Selection};
 use yew::prelude::*;
 
 use super::context::Ui;

@@ -6,8 +6,8 @@ use std::rc::{Rc, Weak};
 
 use js_sys::{Array, ArrayBuffer, Uint8Array};
 
-use shore_page::protocol::{Command, FromWorker, ProjectCommand, Start, ToWorker};
-use shore_page::state::{Msg, Source, WorkerState};
+use shore_page_model::protocol::{Command, FromWorker, ProjectCommand, Start, ToWorker};
+use shore_page_model::state::{Msg, Source, WorkerState};
 use shore_sim::Action;
 use shore_view::message::{Details, Query, RecordPage, decode, encode};
 use wasm_bindgen::prelude::*;

@@ -3,7 +3,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::{App, Tab, WorkerState};
+use shore_page_model::state::{App, Tab, WorkerState};
 use yew::prelude::*;
 
 use super::app::{PageProps, PageView};

@@ -10,7 +10,7 @@ import { serve } from './server.mjs';
 export const PAGE_FOLDER = resolve(process.env.SHORE_PAGE ?? join(TARGET, 'page'));
 
 /** Matches the URL of the wasm that runs the cluster. */
-export const WORKER_WASM = '**/page-core_bg-*.wasm';
+export const WORKER_WASM = '**/worker_bg-*.wasm';
 /** Matches the URL of the script that starts the cluster's worker. */
 export const WORKER_LOADER = '**/worker_loader-*.js';
 

@@ -7,7 +7,7 @@ import { PAGE_FOLDER, takePicture, test } from './fixtures.mjs';
 import { broker, clockSeconds, lesson, SANDBOX, setSpeed, showTab, until, waitForNewRecords } from './page.mjs';
 import { serve } from './server.mjs';
 
-const REST = /page-core_rest-\w+\.wasm$/;
+const REST = /worker_rest-\w+\.wasm$/;
 const LONG = { tag: '@long' };
 
 const isSplit = readdirSync(join(PAGE_FOLDER, 'assets')).some((name) => REST.test(name));

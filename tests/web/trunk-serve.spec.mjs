@@ -32,7 +32,7 @@ test('trunk serve shows the page, and builds it once after a change', async ({ p
     await waitForNewRecords(page);
 
     const reloaded = page.waitForEvent('load', { timeout: BUILD_TIMEOUT });
-    const urls = () => page.evaluate(() => ({ editor: assetUrl('code/pane.js'), core: assetUrl('page-core_bg.wasm') }));
+    const urls = () => page.evaluate(() => ({ editor: assetUrl('code/pane.js'), core: assetUrl('worker_bg.wasm') }));
     const before = await urls();
     writeFileSync(NEW_FILE, '// a new sample');
     await reloaded;

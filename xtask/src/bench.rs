@@ -160,7 +160,7 @@ fn number(option: &str, given: Option<&str>) -> Outcome<String> {
 
 /// Runs a benchmark of `bench/` with a release build of `shore`.
 fn brokers(name: &str, options: &Options) -> Outcome<String> {
-    Run::line("cargo build --locked --release -p shore").go()?;
+    Run::line("cargo build --locked --release -p shore-server").go()?;
     let mut run = Run::line("cargo run --locked --quiet --release --manifest-path bench/Cargo.toml --");
     run = run.args(options.rounds.iter().flat_map(|rounds| ["--rounds", rounds]));
     run = run.args(options.megabytes.iter().flat_map(|megabytes| ["--megabytes", megabytes]));
@@ -168,12 +168,12 @@ fn brokers(name: &str, options: &Options) -> Outcome<String> {
 }
 
 fn tools(options: &Options) -> Outcome<String> {
-    Run::line("cargo build --locked --release -p shore").go()?;
+    Run::line("cargo build --locked --release -p shore-server").go()?;
     Run::line("node bench/tools.mjs").args([target_directory().join("release/shore")]).args(&options.rounds).stdout()
 }
 
 fn streams(options: &Options) -> Outcome<String> {
-    Run::line("cargo build --locked --release -p shore").go()?;
+    Run::line("cargo build --locked --release -p shore-server").go()?;
     native::script("bench/streams.mjs")?
         .env("SHORE", target_directory().join("release/shore"))
         .args(&options.rounds)
@@ -187,7 +187,7 @@ fn simulator(options: &Options) -> Outcome<String> {
 
 fn clients(options: &Options) -> Outcome<String> {
     package::build(Profile::Release)?;
-    Run::line("cargo build --locked --release -p shore").go()?;
+    Run::line("cargo build --locked --release -p shore-server").go()?;
     Run::line("node js/test/bench-clients.mjs").args(&options.rounds).stdout()
 }
 

@@ -7,7 +7,7 @@ use std::thread;
 use crate::runner::{Outcome, Profile, Run, target_directory};
 use crate::{page, setup};
 
-/// crates/native/build.rs reads this variable.
+/// crates/server/build.rs reads this variable.
 const EMBEDDED_PAGE: &str = "SHORE_EMBED_PAGE";
 const MATURIN: &str = "maturin==1.17.3";
 
@@ -18,7 +18,7 @@ pub fn run(_: &[String]) -> Outcome {
 
 /// Returns the path of the release build.
 pub fn build_program() -> Outcome<PathBuf> {
-    let build = || Run::line("cargo build --locked --release -p shore");
+    let build = || Run::line("cargo build --locked --release -p shore-server");
     // Linking and bundling the page leave cores idle, so the program compiles meanwhile. The second build adds the page.
     thread::scope(|scope| {
         let program = scope.spawn(|| build().show());

@@ -22,7 +22,7 @@ pub fn is_planted(bug: usize) -> bool {
 const SEEDS: &str = "500";
 /// How many seeds must pass with all bugs switched off.
 const CONTROL_SEEDS: &str = "20";
-/// Stands for the tests in `crates/page/tests/checker`.
+/// Stands for the tests in `crates/page-model/tests/checker`.
 const PAGE_CHECKER: &str = "page";
 const PAGE_SEEDS: &str = "0..20";
 
@@ -126,7 +126,7 @@ pub fn run(words: &[String]) -> Outcome {
 
 /// Returns the first failure, which begins with its seed, as the output of `shore-check` does.
 fn hunt_in_page(bug: &str) -> Outcome<String> {
-    let test = Run::line("cargo test --locked --profile sim -p shore-page --test checker --target-dir target");
+    let test = Run::line("cargo test --locked --profile sim -p shore-page-model --test checker --target-dir target");
     let test = test.within(COPY).env("RUSTFLAGS", "--allow warnings").env("SHORE_PAGE_SEEDS", PAGE_SEEDS);
     match test.env("PLANTED_BUG", bug).args(["--", "--nocapture"]).output() {
         Ok(_) => Ok("all seeds pass".to_owned()),

@@ -15,7 +15,7 @@ const CORE: &[&str] = &[
     "shore-external",
     "shore-app",
     "shore-engine",
-    "shore-java",
+    "shore-java-interpreter",
     "shore-streams",
     "shore-schema",
     "shore-registry",
@@ -25,10 +25,10 @@ const CORE: &[&str] = &[
 ];
 
 /// The crates that observe and drive a world.
-const AROUND_WORLD: &[&str] = &["shore-ledger", "shore-history", "shore-explore"];
+const AROUND_WORLD: &[&str] = &["shore-ledger", "shore-history", "shore-fault-search"];
 
 /// The crates that both modules of the page use.
-const PAGE_MODEL: &[&str] = &["shore-view", "shore-lesson", "shore-experiment", "shore-page"];
+const PAGE_MODEL: &[&str] = &["shore-view", "shore-lesson", "shore-experiment", "shore-page-model"];
 
 /// The crates of the workspace, each with lists of crates that it may use.
 const MAY_USE: &[(&str, &[&[&str]])] = &[
@@ -40,8 +40,8 @@ const MAY_USE: &[(&str, &[&[&str]])] = &[
     ("shore-external", &[&["shore-base"]]),
     ("shore-app", &[&["shore-base", "shore-client", "shore-external"]]),
     ("shore-engine", &[&["shore-base", "shore-wire", "shore-log", "shore-broker", "shore-client", "shore-app"]]),
-    ("shore-java", &[&["shore-base"]]),
-    ("shore-streams", &[&["shore-base", "shore-wire", "shore-client", "shore-app", "shore-java"]]),
+    ("shore-java-interpreter", &[&["shore-base"]]),
+    ("shore-streams", &[&["shore-base", "shore-wire", "shore-client", "shore-app", "shore-java-interpreter"]]),
     ("shore-schema", &[&["shore-base"]]),
     ("shore-registry", &[&["shore-base", "shore-wire", "shore-client", "shore-app", "shore-schema"]]),
     ("shore-tools", &[&["shore-base", "shore-wire", "shore-client", "shore-app", "shore-registry"]]),
@@ -52,23 +52,23 @@ const MAY_USE: &[(&str, &[&[&str]])] = &[
         &[&["shore-base", "shore-wire", "shore-log", "shore-broker", "shore-client", "shore-app", "shore-engine"]],
     ),
     ("shore-history", &[CORE, &["shore-ledger"]]),
-    ("shore-explore", &[CORE, AROUND_WORLD]),
+    ("shore-fault-search", &[CORE, AROUND_WORLD]),
     ("shore-check", &[CORE, AROUND_WORLD]),
     ("shore-cli", &[CORE]),
     ("shore-view", &[CORE, AROUND_WORLD]),
     ("shore-lesson", &[CORE, AROUND_WORLD, &["shore-view"]]),
     ("shore-experiment", &[CORE, AROUND_WORLD, &["shore-view"]]),
-    ("shore-page", &[CORE, AROUND_WORLD, PAGE_MODEL, &["shore-live"]]),
+    ("shore-page-model", &[CORE, AROUND_WORLD, PAGE_MODEL, &["shore-live"]]),
     ("shore-live", &[CORE, AROUND_WORLD, &["shore-view"]]),
-    ("shore-web", &[CORE, AROUND_WORLD]),
-    ("shore", &[CORE, &["shore-cli", "shore-live"]]),
+    ("shore-wasm-storage", &[CORE, AROUND_WORLD]),
+    ("shore-server", &[CORE, &["shore-cli", "shore-live"]]),
     ("shore-fuzz", &[CORE]),
-    ("bench-wasm", &[CORE, &["shore-ledger", "shore-web"]]),
+    ("bench-wasm", &[CORE, &["shore-ledger", "shore-wasm-storage"]]),
     ("codec-tests", &[&["shore-base", "shore-wire"]]),
     ("xtask", &[]),
-    ("shore-js", &[CORE, AROUND_WORLD, &["shore-cli", "shore-live", "shore-web"]]),
+    ("shore-npm-bindings", &[CORE, AROUND_WORLD, &["shore-cli", "shore-live", "shore-wasm-storage"]]),
     ("kafka-shore", &[CORE, AROUND_WORLD, PAGE_MODEL]),
-    ("page-core", &[CORE, AROUND_WORLD, PAGE_MODEL, &["shore-web", "shore-js", "kafka-shore"]]),
+    ("shore-worker", &[CORE, AROUND_WORLD, PAGE_MODEL, &["shore-wasm-storage", "shore-npm-bindings", "kafka-shore"]]),
 ];
 
 /// Crates that do no I/O, on any target.
@@ -81,7 +81,7 @@ const SANS_IO: &[&str] = &[
     "shore-external",
     "shore-app",
     "shore-engine",
-    "shore-java",
+    "shore-java-interpreter",
     "shore-streams",
     "shore-schema",
     "shore-registry",
@@ -90,13 +90,13 @@ const SANS_IO: &[&str] = &[
     "shore-sim",
     "shore-ledger",
     "shore-history",
-    "shore-explore",
+    "shore-fault-search",
     "shore-check",
     "shore-cli",
     "shore-lesson",
     "shore-experiment",
     "shore-view",
-    "shore-page",
+    "shore-page-model",
     "shore-live",
 ];
 
@@ -123,9 +123,9 @@ const IO_CRATES: &[&str] = &[
 /// The folders of the page, each with a module that it must not use. Its two sides share only their messages.
 const MUST_NOT_USE: &[(&str, &str)] = &[
     ("crates/view/src/message", "crate::capture"),
-    ("crates/page/src", "shore_view::capture"),
+    ("crates/page-model/src", "shore_view::capture"),
     ("src/ui", "shore_view::capture"),
-    ("crates/page-core/src/worker", "shore_page::state"),
+    ("crates/worker/src", "shore_page_model::state"),
 ];
 
 /// All folders of the broker's crate, from the top down. None of them may use one above it.
@@ -249,8 +249,8 @@ mod tests {
             ("shore-engine", "shore-registry", Kind::Normal),
             ("shore-tools", "shore-connect", Kind::Normal),
             ("shore-sim", "shore-check", Kind::Normal),
-            ("shore-view", "shore-web", Kind::Normal),
-            ("shore-web", "shore-view", Kind::Build),
+            ("shore-view", "shore-wasm-storage", Kind::Normal),
+            ("shore-wasm-storage", "shore-view", Kind::Build),
         ];
         for (user, used, kind) in cases {
             assert_eq!(wrong(&[(used, kind)], user), [format!("{user} uses {used}")]);

@@ -7,7 +7,7 @@ use crate::{setup, style};
 
 /// Clippy and rustdoc share this selection. Another one would change features, and so rebuild dependencies.
 const NATIVE_PACKAGES: &str =
-    "--workspace --exclude kafka-shore --exclude page-core --exclude shore-js --exclude codec-tests";
+    "--workspace --exclude kafka-shore --exclude shore-worker --exclude shore-npm-bindings --exclude codec-tests";
 
 /// The allowed licences.
 const LICENCES: &[&str] = &[
@@ -63,8 +63,8 @@ pub fn check_sources() -> Outcome {
     check_rustdoc()?;
     setup::wasm_target()?;
     // `--all-targets` would include the binary of bench-wasm, which is native.
-    let packages = "-p kafka-shore -p page-core -p shore-web -p shore-js -p bench-wasm";
-    clippy(&format!("--target wasm32-unknown-unknown {packages} --lib --bin app --bin page-core --test store")).go()?;
+    let packages = "-p kafka-shore -p shore-worker -p shore-wasm-storage -p shore-npm-bindings -p bench-wasm";
+    clippy(&format!("--target wasm32-unknown-unknown {packages} --lib --bin app --bin worker --test store")).go()?;
     lint_benchmarks()
 }
 

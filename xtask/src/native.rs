@@ -65,5 +65,7 @@ pub fn kills(arguments: &[String]) -> Outcome {
     if !count.parse::<u32>().is_ok_and(|count| count > 0) {
         return Err(format!("`{count}` is not a number of kills"));
     }
-    Run::line("cargo test --locked --quiet -p shore --test it crash -- --nocapture").env("SHORE_KILLS", count).go()
+    Run::line("cargo test --locked --quiet -p shore-server --test it crash -- --nocapture")
+        .env("SHORE_KILLS", count)
+        .go()
 }

@@ -91,7 +91,7 @@ fn run_trunk_build(profile: Profile, is_hosted: bool) -> Outcome {
 
 /// Compiles the wasm modules in parallel. Trunk would compile one after another.
 pub fn compile(profile: Profile) -> Outcome {
-    const BUILD: &str = "cargo build --locked --target wasm32-unknown-unknown -p kafka-shore -p page-core --bins";
+    const BUILD: &str = "cargo build --locked --target wasm32-unknown-unknown -p kafka-shore -p shore-worker --bins";
     if profile == Profile::Dev {
         eprintln!("Compiling the page (4 to 9 minutes, unless it is compiled already)");
         return Run::line(BUILD).show();

@@ -406,7 +406,7 @@ fn release() -> Outcome {
 /// `browser` and `store` run in Chromium, the others in Node.
 fn wasm() -> Outcome {
     // The page has no tests. With it, Cargo selects the page's features and reuses that build.
-    let packages = "-p shore-wire -p shore-check -p shore-web -p page-core";
+    let packages = "-p shore-wire -p shore-check -p shore-wasm-storage -p shore-worker";
     let tests = "--lib --test node --test browser --test store";
     // The runner does not know `--quiet`.
     Run::line(&format!("cargo test --locked --target wasm32-unknown-unknown {packages} {tests}"))

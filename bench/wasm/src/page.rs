@@ -2,7 +2,7 @@
 
 use shore_base::Uuid;
 use shore_log::storage::{StoreCall, StoreReply};
-use shore_web::store::IndexedStore;
+use shore_wasm_storage::store::IndexedStore;
 use shore_wire::compress::Codec;
 use wasm_bindgen::prelude::wasm_bindgen;
 

@@ -17,7 +17,7 @@ class Admin:
         self._client = None
 
     def start(self, call, on_done, retry_ms=RETRY_MS):
-        """Starts an `AdminCall` of crates/js. `on_done` gets its result and its `Failure`, and must not block."""
+        """Starts an `AdminCall` of crates/npm-bindings. `on_done` gets its result and its `Failure`, and must not block."""
         self._client = self._client or _AdminClient(self._options)
         self._client.callbacks[self._client.call("callAdmin", call, BROKER_TIMEOUT_MS, retry_ms)] = on_done
 

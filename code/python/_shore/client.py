@@ -25,7 +25,7 @@ class Failure(Exception):
 
     @classmethod
     def of(cls, error):
-        """Converts a `Failure` of crates/js, or returns `None` for no error."""
+        """Converts a `Failure` of crates/npm-bindings, or returns `None` for no error."""
         return error and cls(error["message"], error["code"], error["isRetriable"])
 
     @classmethod
@@ -41,7 +41,7 @@ class Client:
         scheduler.listen(self._id, self._receive)
 
     def call(self, method, *arguments):
-        """Calls the method of this name in crates/js/src/clients."""
+        """Calls the method of this name in crates/npm-bindings/src/clients."""
         return host.call("callClient", self._id, method, arguments)
 
     def close(self, timeout=None):

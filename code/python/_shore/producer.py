@@ -34,7 +34,7 @@ class Producer(Client):
         return scheduler.wait_until(lambda: not self.pending, timeout)
 
     def transact(self, kind, timeout=None, **fields):
-        """Runs a `TransactionStep` of crates/js. After a timeout, the same call continues to wait."""
+        """Runs a `TransactionStep` of crates/npm-bindings. After a timeout, the same call continues to wait."""
         if self._unfinished_step != kind:
             self._step_outcome = []
             if not _started(self.call("transact", {"type": kind, **fields})):

@@ -1,4 +1,4 @@
-"""The format in which records cross into the core. crates/js/src/clients/records.rs describes it."""
+"""The format in which records cross into the core. crates/npm-bindings/src/clients/records.rs describes it."""
 
 import struct
 from collections import namedtuple

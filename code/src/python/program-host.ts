@@ -1,6 +1,6 @@
 // Connects one start of a Python program to the clients of the core. `code/python/_shore/host.py` is the other side.
 //
-// Arguments, results and events cross as JSON, and records in the format of crates/js/src/clients/records.rs.
+// Arguments, results and events cross as JSON, and records in the format of crates/npm-bindings/src/clients/records.rs.
 import type { Delivery } from '../../../js/src/activity.js';
 import { TEST, never, runAs, type Caller } from '../../../js/src/caller.js';
 import type { ClusterHost, Timer } from '../../../js/src/host.js';

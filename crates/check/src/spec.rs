@@ -3,7 +3,7 @@
 use std::fmt;
 
 use shore_base::Instant;
-use shore_explore::search::shrink;
+use shore_fault_search::search::shrink;
 
 use crate::cluster::{Cluster, FaultStep};
 use crate::failover::Plan;

@@ -5,7 +5,7 @@
 //! history by replaying the inputs from the nearest earlier clone. A change to the history forks a new *branch*, which
 //! the page labels "Run 2", "Run 3" and so on.
 //!
-//! A *recording* is the setup and the inputs of one branch. "Share" puts it into a link or a file. Its version
+//! A *recording* is the initial state and the inputs of one branch. "Share" puts it into a link or a file. Its version
 //! increases when the same inputs give another run; a test with the hash of a fixed run enforces that.
 //!
 //! A [`reload`] of the page is an input too. The page then continues at once with a new timeline, and a [`rebuild`]

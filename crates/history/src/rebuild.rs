@@ -37,7 +37,7 @@ pub enum Progress {
 }
 
 impl<W: Watcher> Rebuild<W> {
-    /// `timeline` must have begun with the setup of the recording.
+    /// `timeline` must have begun with the initial state of the recording.
     pub fn new(timeline: Timeline<W>, recording: Recording) -> Self {
         Self { timeline, phase: Phase::Stored(Box::new(recording)) }
     }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use shore_base::{Duration, Uuid, WallTime};
-use shore_history::recording::Setup;
+use shore_history::recording::InitialState;
 use shore_sim::layout::{Layout, base_config, fixed_node_configs, on_localhost};
 use shore_sim::{ScriptLine, parse_script};
 
@@ -274,11 +274,11 @@ impl Lesson {
 
 impl Header {
     /// The cluster before the start script.
-    pub(crate) fn empty_setup(&self, seed: u64, wall: WallTime) -> Setup {
+    pub(crate) fn empty_initial_state(&self, seed: u64, wall: WallTime) -> InitialState {
         let layout = Layout::new(self.brokers as i32);
         let base = base_config(Uuid(*b"kafka-shore test"), layout.brokers as usize, seed);
         let nodes = fixed_node_configs(base, &layout.addresses(on_localhost), &layout.controllers);
-        Setup { seed, wall, nodes, disk_capacity: None, script: Vec::new() }
+        InitialState { seed, wall, nodes, disk_capacity: None, script: Vec::new() }
     }
 
     pub(crate) fn read(section: &Section) -> Result<Self, LessonError> {

@@ -10,7 +10,7 @@
 //! with the clock. The page's worker pauses the clock after a step and plays solutions.
 //!
 //! The learner's choices (page, predictions, hints) do not rewind. They are `Notes` in
-//! `crates/page/src/state/learner.rs`. A reload restores them, and replays a recording of the run. Callouts find their
+//! `crates/page-model/src/state/learner.rs`. A reload restores them, and replays a recording of the run. Callouts find their
 //! elements by the attribute `data-anchor`.
 //!
 //! A teacher's own lesson is in its link. With `?embed`, the page waits for a click before it loads the wasm, and uses

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 use shore_base::{Duration, Instant, WallTime};
-use shore_history::recording::Setup;
+use shore_history::recording::InitialState;
 use shore_history::timeline::Watcher;
 use shore_sim::{Action, Event, EventKind, StartError, World};
 
@@ -83,18 +83,18 @@ shore_base::message_error! {
 
 impl Play {
     /// The cluster of a lesson. `wall` is the time of day at its start.
-    pub fn setup(lesson: &Lesson, seed: u64, wall: WallTime) -> Setup {
-        Setup { script: lesson.start.clone(), ..lesson.text.header.empty_setup(seed, wall) }
+    pub fn initial_state(lesson: &Lesson, seed: u64, wall: WallTime) -> InitialState {
+        InitialState { script: lesson.start.clone(), ..lesson.text.header.empty_initial_state(seed, wall) }
     }
 
     /// Starts the cluster and runs the start script. `on_events` gets all events.
     pub fn start(
         lesson: Rc<Lesson>,
-        setup: &Setup,
+        initial_state: &InitialState,
         mut on_events: impl FnMut(&World, &[Event]),
     ) -> Result<Self, StartError> {
         let mut history = History::default();
-        let world = setup.start(|world, events| {
+        let world = initial_state.start(|world, events| {
             for event in events {
                 history.observe(event);
             }

@@ -2,12 +2,14 @@
 
 #![allow(clippy::disallowed_macros)] // The example prints.
 
-use shore_java::STANDARD;
+use shore_java_interpreter::STANDARD;
 use shore_streams::{CATALOG, CONFIGS};
 
 fn main() {
     println!("# The classes and configs of topologies\n");
-    println!("Generated from the tables in `crates/streams` and `crates/java` by `cargo xtask docs`; do not edit.");
+    println!(
+        "Generated from the tables in `crates/streams` and `crates/java-interpreter` by `cargo xtask docs`; do not edit."
+    );
     println!("[STREAMS.md](STREAMS.md) describes the language. An argument with `?` is optional.");
     for (title, catalog) in [("Kafka Streams", CATALOG), ("Java", STANDARD)] {
         println!("\n## {title}\n\n| class | static members | methods |\n|---|---|---|");

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, LazyLock};
 
-use shore_java::{RecordType, Result, Type, Value};
+use shore_java_interpreter::{RecordType, Result, Type, Value};
 
 type Class = LazyLock<Arc<RecordType>>;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use shore_base::Duration;
 use shore_client::{Isolation, OffsetReset};
-use shore_java::{Exception, Position};
+use shore_java_interpreter::{Exception, Position};
 
 use crate::{Serde, Serdes};
 
@@ -81,7 +81,7 @@ pub struct Config {
 }
 
 impl Config {
-    pub fn new(application_id: &str, overrides: &BTreeMap<String, String>) -> shore_java::Result<Self> {
+    pub fn new(application_id: &str, overrides: &BTreeMap<String, String>) -> shore_java_interpreter::Result<Self> {
         check_name("the application id", application_id).map_err(Exception::invalid)?;
         let ours = [
             ("default.key.serde", "StringSerde"),
@@ -154,7 +154,7 @@ impl Config {
 pub(crate) fn with_configs_of_source(
     overrides: &BTreeMap<String, String>,
     source: &str,
-) -> shore_java::Result<BTreeMap<String, String>> {
+) -> shore_java_interpreter::Result<BTreeMap<String, String>> {
     let mut configs = overrides.clone();
     for (line, text) in (1..).zip(source.lines()) {
         let Some((key, value)) = text.trim().strip_prefix("// config:").and_then(|rest| rest.split_once('=')) else {

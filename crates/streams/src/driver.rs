@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use shore_base::Instant;
 use shore_client::{ConsumedRecord, Record};
-use shore_java::Exception;
+use shore_java_interpreter::Exception;
 
 use crate::task::{Failure, Origin, Output, Shared, Stores, Task, global_stores};
 use crate::topology::{Subtopology, TopicId};

@@ -1,6 +1,6 @@
 //! A Maven project that runs a topology on Apache Kafka. Its templates are in `export/`.
 
-use shore_java::Result;
+use shore_java_interpreter::Result;
 
 use crate::dsl::{LOGGERS, parse};
 use crate::topology::TopicKind;

@@ -21,5 +21,5 @@ pub use dsl::{CATALOG, compile};
 pub use export::maven_project;
 pub use instance::{Instance, Settings};
 pub use serdes::{Serde, Serdes};
-pub use shore_java::{Exception, Value};
+pub use shore_java_interpreter::{Exception, Value};
 pub use topology::Topology;

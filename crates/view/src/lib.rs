@@ -3,7 +3,7 @@
 //! - [`capture`] turns a world into messages. It runs where the cluster runs: in the worker, or in a running broker.
 //! - [`message`] is what the two sides send each other. It does not use `capture`, which `cargo xtask layers` checks.
 //!
-//! The crate `shore-page` has the other side: what the page remembers, and all that it knows about lessons.
+//! The crate `shore-page-model` has the other side: what the page remembers, and all that it knows about lessons.
 //!
 //! The parts of the page have these names:
 //!

@@ -1,7 +1,7 @@
 // `explore` runs a test many times, each time with other faults.
 //
-// Each run gets a *sealed* cluster (`crates/explore/src/sealed.rs`). It simulates its disks and records the clients'
-// requests, so the page can replay the run. `crates/explore/src/search.rs` draws the faults, and shrinks a failure.
+// Each run gets a *sealed* cluster (`crates/fault-search/src/sealed.rs`). It simulates its disks and records the clients'
+// requests, so the page can replay the run. `crates/fault-search/src/search.rs` draws the faults, and shrinks a failure.
 //
 // The `Injector` counts the program's sends, handlers and calls. Each fault begins at one of them, its *trigger*.
 // A fault has *fired* if it has had an effect, and only then does the report mention it.

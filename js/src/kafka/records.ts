@@ -1,4 +1,4 @@
-// Encodes and decodes the records that cross into the wasm core. crates/js/src/clients/records.rs describes the format.
+// Encodes and decodes the records that cross into the wasm core. crates/npm-bindings/src/clients/records.rs describes the format.
 import { decoder, encoder, slicerOf, toBuffer, viewOf } from '../bytes.js';
 import type { Buffer } from '../types.js';
 import { check } from './arguments.js';

@@ -5,7 +5,7 @@ mod offsets;
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_page::state::{App, Dialog, Msg, Selection};
+use shore_page_model::state::{App, Dialog, Msg, Selection};
 use shore_sim::{Action, ClusterAction};
 use shore_view::message::{Clusters, MirrorConnector, RecordId, Side, SiteClient, SiteRecord, SiteTopic};
 use shore_view::text;

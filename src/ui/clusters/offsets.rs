@@ -1,6 +1,6 @@
 //! The offsets of the copied topics in both clusters, and the failover with its results.
 
-use shore_page::protocol::Command;
+use shore_page_model::protocol::Command;
 use shore_sim::{Action, ClusterAction};
 use shore_view::message::{Clusters, FailoverReport, MirroredGroup, MirroredPartition, MirroredTopic, Side, Tally};
 use shore_view::text;

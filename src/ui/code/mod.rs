@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use shore_lesson::code::Program;
 use shore_lesson::{Course, Library};
-use shore_page::state::{App, Dialog, Msg, ShownClient};
+use shore_page_model::state::{App, Dialog, Msg, ShownClient};
 use shore_sim::{Action, ClientAction, ClockAction};
 use yew::prelude::*;
 

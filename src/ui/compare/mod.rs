@@ -10,8 +10,8 @@ mod workers;
 use std::rc::Rc;
 
 use shore_experiment::compare::{Comparison, LETTERS, RunResult};
-use shore_page::protocol::{ProjectCommand, Start, ToWorker};
-use shore_page::state::{App, CompareMsg, CompareState, Msg, WorkerState};
+use shore_page_model::protocol::{ProjectCommand, Start, ToWorker};
+use shore_page_model::state::{App, CompareMsg, CompareState, Msg, WorkerState};
 use shore_sim::{Action, ClockAction};
 use shore_view::message::{Screen, encode};
 use yew::prelude::*;

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use shore_experiment::compare::{Comparison, Cost, LETTERS, RUN_COUNTS, completions};
 use shore_experiment::scenario::{PRODUCERS_START, SetUp, clock};
-use shore_page::state::{CompareMsg, CompareState, Dialog, Msg, StepChoice};
+use shore_page_model::state::{CompareMsg, CompareState, Dialog, Msg, StepChoice};
 use shore_view::text;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;

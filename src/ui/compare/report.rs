@@ -3,7 +3,7 @@
 use shore_experiment::compare::Comparison;
 use shore_experiment::report::Report;
 use shore_experiment::scenario::Scenario;
-use shore_page::state::{App, Msg, ReportFormat};
+use shore_page_model::state::{App, Msg, ReportFormat};
 use wasm_bindgen::prelude::*;
 use yew::prelude::*;
 

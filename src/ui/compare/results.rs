@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use shore_experiment::compare::{Cell, Comparison, Figure, Measure, Row};
 use shore_experiment::report::MODEL;
-use shore_page::state::{CompareMsg, CompareState, Dialog, Msg};
+use shore_page_model::state::{CompareMsg, CompareState, Dialog, Msg};
 use web_sys::HtmlSelectElement;
 use yew::prelude::*;
 

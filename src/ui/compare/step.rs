@@ -5,7 +5,7 @@ use std::rc::Rc;
 use shore_base::Duration;
 use shore_experiment::compare::Comparison;
 use shore_experiment::scenario::{Step, clock, parse_clock, suggestions};
-use shore_page::state::{CompareMsg, Msg, StepChoice};
+use shore_page_model::state::{CompareMsg, Msg, StepChoice};
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 

@@ -4,8 +4,8 @@ use std::rc::Rc;
 
 use gloo::utils::window;
 use shore_experiment::compare::{Comparison, Cost};
-use shore_page::protocol::{CompareUpdate, FromWorker, STORE, Start};
-use shore_page::state::{CompareMsg, CompareState, Msg, WorkerState};
+use shore_page_model::protocol::{CompareUpdate, FromWorker, STORE, Start};
+use shore_page_model::state::{CompareMsg, CompareState, Msg, WorkerState};
 use yew::prelude::*;
 
 use crate::ui::context::Ui;

@@ -3,8 +3,8 @@
 use std::rc::Rc;
 
 use shore_base::Duration;
-use shore_page::state::Msg;
-use shore_page::state::mirror_form::{self, MirrorChoices};
+use shore_page_model::state::Msg;
+use shore_page_model::state::mirror_form::{self, MirrorChoices};
 use shore_sim::{Action, ClusterAction};
 use shore_tools::parse_properties;
 use shore_view::message::{Clusters, LinkState, Side};

@@ -3,9 +3,9 @@
 use std::rc::Rc;
 
 use shore_app::json::parse_json_config;
-use shore_page::protocol::Command;
-use shore_page::state::Dialog;
-use shore_page::state::connector_form::{self, TEMPLATES};
+use shore_page_model::protocol::Command;
+use shore_page_model::state::Dialog;
+use shore_page_model::state::connector_form::{self, TEMPLATES};
 use shore_sim::{Action, ConnectAction};
 use shore_view::message::{ConnectorNode, TableColumn, TableRows};
 use web_sys::{HtmlSelectElement, HtmlTextAreaElement};

@@ -1,7 +1,7 @@
 //! The gallery of examples.
 
-use shore_page::protocol::{ProjectCommand, RunChoice};
-use shore_page::state::Msg;
+use shore_page_model::protocol::{ProjectCommand, RunChoice};
+use shore_page_model::state::Msg;
 use shore_view::examples::{EMPTY_CLUSTER, EXAMPLES, Example};
 use yew::prelude::*;
 

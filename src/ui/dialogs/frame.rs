@@ -1,7 +1,7 @@
 //! The parts that dialogs share: the frame with its form, text fields, and a confirmation.
 
-use shore_page::protocol::Command;
-use shore_page::state::{Dialog, Msg, command_line};
+use shore_page_model::protocol::Command;
+use shore_page_model::state::{Dialog, Msg, command_line};
 use shore_sim::{Action, ClockAction};
 use wasm_bindgen::prelude::*;
 use web_sys::{Element, HtmlDialogElement, HtmlInputElement, HtmlSelectElement, HtmlTextAreaElement};

@@ -1,6 +1,6 @@
 //! Help: what runs here, the legend, and the keys.
 
-use shore_page::state::Source;
+use shore_page_model::state::Source;
 use yew::prelude::*;
 
 use super::frame::Frame;

@@ -21,8 +21,8 @@ mod until;
 use std::rc::Rc;
 
 use shore_base::Duration;
-use shore_page::protocol::Command;
-use shore_page::state::{App, Dialog, Question, SentCommand};
+use shore_page_model::protocol::Command;
+use shore_page_model::state::{App, Dialog, Question, SentCommand};
 use shore_sim::{Action, AdminAction};
 use shore_view::message::Config;
 use yew::prelude::*;

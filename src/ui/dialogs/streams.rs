@@ -3,8 +3,8 @@
 use std::rc::Rc;
 
 use shore_base::Collect;
-use shore_page::protocol::Command;
-use shore_page::state::FlowState;
+use shore_page_model::protocol::Command;
+use shore_page_model::state::FlowState;
 use shore_streams::{CONFIGS, Values};
 use shore_view::message::StreamsCommand;
 use yew::prelude::*;

@@ -1,6 +1,6 @@
 //! The dialog that runs the cluster until a condition holds.
 
-use shore_page::protocol::Command;
+use shore_page_model::protocol::Command;
 use shore_view::message::Screen;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;

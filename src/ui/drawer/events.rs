@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::{EventCategory, Msg, Selection};
+use shore_page_model::state::{EventCategory, Msg, Selection};
 use shore_view::message::{Cause, EventEntry, EventType, OutcomeFilter, Subject};
 use yew::prelude::*;
 

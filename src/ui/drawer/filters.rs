@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_page::protocol::ProjectCommand;
-use shore_page::state::{Dialog, EventCategory, Filter, Msg, RANGES, ReportFormat, RequestKind, Tab};
+use shore_page_model::protocol::ProjectCommand;
+use shore_page_model::state::{Dialog, EventCategory, Filter, Msg, RANGES, ReportFormat, RequestKind, Tab};
 use shore_view::message::{OutcomeFilter, Query};
 use shore_view::text;
 use web_sys::{HtmlInputElement, HtmlSelectElement};

@@ -3,8 +3,8 @@
 use std::fmt::Write;
 use std::rc::Rc;
 
-use shore_page::protocol::Command;
-use shore_page::state::RefreshKey;
+use shore_page_model::protocol::Command;
+use shore_page_model::state::RefreshKey;
 use shore_view::message::{Chart, Charts, History, MetricsQuery, Query, Series};
 use web_sys::Element;
 use yew::prelude::*;

@@ -14,7 +14,7 @@ use std::iter::successors;
 use std::rc::Rc;
 
 use shore_base::Collect;
-use shore_page::state::{App, Filter, Msg, Selection, Tab};
+use shore_page_model::state::{App, Filter, Msg, Selection, Tab};
 use shore_view::message::{Counts, SequenceFilter};
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlElement};

@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_page::state::summary::outcomes;
-use shore_page::state::{Filter, RefreshKey, Selection};
+use shore_page_model::state::summary::outcomes;
+use shore_page_model::state::{Filter, RefreshKey, Selection};
 use shore_view::message::{OutcomeFilter, Query, RecordId, SentPage, SentQuery, SentRecord};
 use shore_view::text;
 use yew::prelude::*;

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::{RequestKind, Selection};
+use shore_page_model::state::{RequestKind, Selection};
 use shore_view::message::Exchange;
 use shore_view::text;
 use yew::prelude::*;

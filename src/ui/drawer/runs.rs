@@ -6,9 +6,9 @@ use js_sys::Date;
 use shore_base::Duration;
 use shore_experiment::project::RunSummary;
 use shore_experiment::scenario::clock;
-use shore_page::protocol::{ProjectCommand, RunChoice};
-use shore_page::state::summary::outcomes;
-use shore_page::state::{Dialog, Msg, RefreshKey};
+use shore_page_model::protocol::{ProjectCommand, RunChoice};
+use shore_page_model::state::summary::outcomes;
+use shore_page_model::state::{Dialog, Msg, RefreshKey};
 use yew::prelude::*;
 
 use crate::ui::context::{Ui, use_ui};

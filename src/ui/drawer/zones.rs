@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::{Msg, RefreshKey};
+use shore_page_model::state::{Msg, RefreshKey};
 use shore_view::message::{Pricing, Purpose, Query, ZoneRates};
 use shore_view::text;
 use web_sys::HtmlInputElement;

@@ -10,7 +10,7 @@ use js_sys::Function;
 use serde::Deserialize;
 use shore_lesson::LessonText;
 use shore_lesson::challenge::{ChallengeText, ProgramLine, ProgramLineKind, SourceFile};
-use shore_page::state::{App, ChallengeMsg, FlowMsg, Msg};
+use shore_page_model::state::{App, ChallengeMsg, FlowMsg, Msg};
 use shore_sim::{Action, TerminalAction};
 use shore_view::message::StreamsCommand;
 use wasm_bindgen::prelude::*;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use serde::Serialize;
-use shore_page::protocol::Command;
-use shore_page::state::{FlowMsg, FlowState, Msg, TerminalMsg};
+use shore_page_model::protocol::Command;
+use shore_page_model::state::{FlowMsg, FlowState, Msg, TerminalMsg};
 use shore_view::message::{Application, Health, Operator, RecordText, StreamsCommand, decode, encode};
 use shore_view::text;
 use wasm_bindgen::prelude::*;

@@ -1,6 +1,6 @@
 //! The writer schemas of the producers beside the reader schemas of the consumers.
 
-use shore_page::state::Selection;
+use shore_page_model::state::Selection;
 use shore_sim::ClientSpec;
 use shore_view::message::{SchemaFormat, Screen};
 use shore_view::text;

@@ -7,7 +7,7 @@ mod segments;
 mod sequence;
 
 use shore_lesson::{Control, Figure};
-use shore_page::state::{App, Selection};
+use shore_page_model::state::{App, Selection};
 use shore_view::message::Group;
 use yew::prelude::*;
 

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::RefreshKey;
+use shore_page_model::state::RefreshKey;
 use shore_view::message::{Query, SegmentFile, SegmentFiles};
 use shore_view::text;
 use yew::prelude::*;

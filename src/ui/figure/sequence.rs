@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::{App, Guide, RefreshKey, RequestKind};
+use shore_page_model::state::{App, Guide, RefreshKey, RequestKind};
 use shore_view::message::{Append, AppendedBatch, Arrow, Query, Sequence, SequenceFilter};
 use yew::prelude::*;
 

@@ -1,6 +1,6 @@
 //! The views of an open application, and the lineage of a traced record.
 
-use shore_page::state::{FlowMsg, FlowState, Msg, Selection};
+use shore_page_model::state::{FlowMsg, FlowState, Msg, Selection};
 use shore_view::message::{Application, Flow, FlowFocus, TracedRecord};
 use shore_view::text;
 use yew::prelude::*;

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_app::external::database::{quote_name, quote_table, quote_text};
-use shore_page::state::{Dialog, Msg, TerminalMsg, command_line};
+use shore_page_model::state::{Dialog, Msg, TerminalMsg, command_line};
 use shore_sim::{Action, ClientAction, ConnectAction};
 use shore_view::message::{ConnectWorker, ConnectorNode, SystemContent, SystemNode, TableRows};
 use shore_view::text;

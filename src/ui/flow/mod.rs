@@ -12,8 +12,8 @@ mod viewport;
 
 use std::rc::Rc;
 
-use shore_page::protocol::Start;
-use shore_page::state::{App, FlowMsg, FlowState, Msg};
+use shore_page_model::protocol::Start;
+use shore_page_model::state::{App, FlowMsg, FlowState, Msg};
 use shore_view::message::{FlowFocus, Query, Screen};
 use shore_view::text;
 use yew::prelude::*;

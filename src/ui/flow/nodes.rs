@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::{FlowMsg, FlowState, Msg, Selection};
+use shore_page_model::state::{FlowMsg, FlowState, Msg, Selection};
 use shore_view::message::{
     Application, ClientNode, Flow, FlowFocus, FlowNode, Layers, NodeContent, OperatorNode, StoreRow, StoreRows,
 };

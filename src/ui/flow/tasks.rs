@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_page::protocol::Command;
-use shore_page::state::Dialog;
+use shore_page_model::protocol::Command;
+use shore_page_model::state::Dialog;
 use shore_sim::{Action, ClientAction};
 use shore_view::message::{Application, Duty, Health, StreamsCommand, StreamsInstance, StreamsTask};
 use shore_view::text::format_number;

@@ -1,7 +1,7 @@
 //! Windows and join buffers on an axis of event time.
 
-use shore_page::state::layout::flow::TimeAxis;
-use shore_page::state::{FlowMsg, Msg};
+use shore_page_model::state::layout::flow::TimeAxis;
+use shore_page_model::state::{FlowMsg, Msg};
 use shore_view::message::{MarkKind, TimeFigure, TimeMark, TimeRow};
 use shore_view::text::time_of_day;
 use web_sys::HtmlSelectElement;

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_page::state::{FlowMsg, Msg, Selection};
+use shore_page_model::state::{FlowMsg, Msg, Selection};
 use shore_sim::{Action, AdminAction};
 use shore_view::message::{BatchState, LaneRecord, TopicNode, TracedRecord};
 use shore_view::text;

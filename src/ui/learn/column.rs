@@ -4,8 +4,8 @@ use std::rc::Rc;
 
 use gloo::utils::document_element;
 use shore_lesson::{Choice, Course, LessonText, StepText, split_detail};
-use shore_page::protocol::{Command, LessonProgress, Start};
-use shore_page::state::{App, Msg, Notes, WorkerState};
+use shore_page_model::protocol::{Command, LessonProgress, Start};
+use shore_page_model::state::{App, Msg, Notes, WorkerState};
 use shore_sim::{Action, ClockAction};
 use yew::prelude::*;
 

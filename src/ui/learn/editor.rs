@@ -6,8 +6,8 @@ use std::rc::Rc;
 use gloo::utils::window;
 use shore_lesson::challenge::{ChallengeText, RUNS, StepKind};
 use shore_lesson::{Course, Kind};
-use shore_page::protocol::{ChallengeUpdate, FromWorker, Solution, Start, StartError, TestUpdate};
-use shore_page::state::{Msg, WorkerState};
+use shore_page_model::protocol::{ChallengeUpdate, FromWorker, Solution, Start, StartError, TestUpdate};
+use shore_page_model::state::{Msg, WorkerState};
 use shore_view::message::ErrorText;
 use web_sys::HtmlTextAreaElement;
 use yew::prelude::*;
@@ -19,7 +19,7 @@ use crate::ui::dialogs::CopyField;
 use crate::ui::router::Link;
 use crate::ui::site::Route;
 use crate::ui::worker_link::WorkerLink;
-use shore_page::protocol::STORE;
+use shore_page_model::protocol::STORE;
 
 const DRAFT_KEY: &str = "kafka-shore draft";
 

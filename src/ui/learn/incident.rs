@@ -4,8 +4,8 @@ use std::rc::Rc;
 
 use shore_lesson::Course;
 use shore_lesson::incident::{Alert, IncidentReport, QUIET_TIME};
-use shore_page::protocol::{Start, ToWorker};
-use shore_page::state::{IncidentState, Notes};
+use shore_page_model::protocol::{Start, ToWorker};
+use shore_page_model::state::{IncidentState, Notes};
 use shore_view::text;
 use yew::prelude::*;
 

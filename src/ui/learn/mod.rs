@@ -20,7 +20,7 @@ use std::rc::Rc;
 
 use gloo::utils::window;
 use shore_lesson::{Course, Kind, UnexplainedTerms};
-use shore_page::protocol::Start;
+use shore_page_model::protocol::Start;
 use yew::prelude::*;
 
 pub use self::column::LessonColumn;

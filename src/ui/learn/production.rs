@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_lesson::{ConfigNote, LessonText, Library, Spelling, split_detail};
-use shore_page::state::summary::topics::format_period;
+use shore_page_model::state::summary::topics::format_period;
 use shore_view::text;
 use yew::prelude::*;
 

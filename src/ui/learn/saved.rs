@@ -5,7 +5,7 @@ use std::rc::Rc;
 use shore_base::SmallSort;
 use shore_lesson::practice::Schedule;
 use shore_lesson::{RENAMED_LESSONS, current_name};
-use shore_page::state::{Notes, SavedTest};
+use shore_page_model::state::{Notes, SavedTest};
 use shore_view::message::{decode, encode};
 
 use crate::ui::browser::{self, from_base64, to_base64};

@@ -3,8 +3,8 @@
 use std::rc::Rc;
 
 use shore_base::SmallSort;
-use shore_page::protocol::Command;
-use shore_page::state::{Dialog, Msg, RefreshKey, Selection};
+use shore_page_model::protocol::Command;
+use shore_page_model::state::{Dialog, Msg, RefreshKey, Selection};
 use shore_view::message::{Finding, GroupTimeline, HeartbeatLane, LiveStatus, Query, RecordAddress};
 use shore_view::text;
 use yew::prelude::*;

@@ -1,6 +1,6 @@
 //! The address in the header, the buttons of the toolbar, and a time bar that cannot rewind.
 
-use shore_page::state::{App, Dialog, Msg};
+use shore_page_model::state::{App, Dialog, Msg};
 use shore_sim::{Action, AdminAction};
 use shore_view::message::LiveStatus;
 use shore_view::text;

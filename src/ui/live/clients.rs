@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::{Msg, Tab};
+use shore_page_model::state::{Msg, Tab};
 use shore_sim::{Action, Rule, RuleEffect};
 use shore_view::message::{ClientAccess, Evidence, LiveClient, LiveGroup};
 use shore_view::text;

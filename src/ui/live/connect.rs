@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_page::state::snippets::snippets;
-use shore_page::state::{Dialog, Msg};
+use shore_page_model::state::snippets::snippets;
+use shore_page_model::state::{Dialog, Msg};
 use shore_view::message::LiveStatus;
 use yew::prelude::*;
 

@@ -3,8 +3,8 @@
 use std::rc::Rc;
 
 use shore_base::Collect;
-use shore_page::protocol::Command;
-use shore_page::state::request_faults::{self, APIS, EFFECTS};
+use shore_page_model::protocol::Command;
+use shore_page_model::state::request_faults::{self, APIS, EFFECTS};
 use shore_sim::{Action, FaultAction, LinkAction, NodeAction, ZoneAction};
 use shore_view::message::{LiveStatus, Screen};
 use yew::prelude::*;

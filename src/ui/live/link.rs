@@ -5,8 +5,8 @@ use std::rc::{Rc, Weak};
 
 use gloo::timers::future::TimeoutFuture;
 use js_sys::{Math, Uint8Array};
-use shore_page::protocol::{FromWorker, ToWorker};
-use shore_page::state::{Msg, WorkerState};
+use shore_page_model::protocol::{FromWorker, ToWorker};
+use shore_page_model::state::{Msg, WorkerState};
 use shore_view::message::{LiveRequest, LiveResponse, ToBroker, decode, encode};
 use wasm_bindgen::prelude::*;
 

@@ -20,7 +20,7 @@ pub mod overview;
 use std::cell::RefCell;
 
 use gloo::utils::document_element;
-use shore_page::state::Source;
+use shore_page_model::state::Source;
 use shore_view::names::without_uuid;
 use yew::prelude::*;
 

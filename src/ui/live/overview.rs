@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use shore_page::state::summary::outcomes::Tone;
-use shore_page::state::summary::service::{self, Consumer, Producer, Row};
-use shore_page::state::{Msg, Tab};
+use shore_page_model::state::summary::outcomes::Tone;
+use shore_page_model::state::summary::service::{self, Consumer, Producer, Row};
+use shore_page_model::state::{Msg, Tab};
 use shore_view::message::{Finding, Screen};
 use shore_view::text;
 use yew::prelude::*;

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::RequestKind;
+use shore_page_model::state::RequestKind;
 use shore_view::message::KeyHues;
 use web_sys::{CanvasRenderingContext2d, DomRect};
 

@@ -15,7 +15,7 @@ use gloo::render::{AnimationFrame, request_animation_frame};
 use gloo::utils::window;
 use shore_base::Collect;
 use shore_ledger::HUES;
-use shore_page::state::RequestKind;
+use shore_page_model::state::RequestKind;
 use shore_view::message::{Clock, Delta, Exchange, KeyHues, Partition, TopicChange};
 use shore_view::text;
 use wasm_bindgen::prelude::*;

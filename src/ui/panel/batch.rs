@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::Dialog;
+use shore_page_model::state::Dialog;
 use shore_view::message::{BatchDetails, Details, RecordDetails};
 use shore_view::text;
 use yew::prelude::*;

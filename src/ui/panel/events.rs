@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::App;
+use shore_page_model::state::App;
 use shore_view::message::{EventEntry, Subject};
 use yew::prelude::*;
 

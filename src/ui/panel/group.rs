@@ -3,8 +3,8 @@
 use std::rc::Rc;
 
 use shore_base::Collect;
-use shore_page::state::layout::state_diagram::{CONSUMER_GROUP, GROUP};
-use shore_page::state::{App, Dialog, Selection};
+use shore_page_model::state::layout::state_diagram::{CONSUMER_GROUP, GROUP};
+use shore_page_model::state::{App, Dialog, Selection};
 use shore_view::message::{AssignedPartition, CommittedOffset, Group, GroupType, Member, Ownership, Subject};
 use shore_view::text;
 use yew::prelude::*;

@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_page::state::summary::outcomes::describe_outcome;
-use shore_page::state::{App, RefreshKey, Selection};
+use shore_page_model::state::summary::outcomes::describe_outcome;
+use shore_page_model::state::{App, RefreshKey, Selection};
 use shore_view::message::{Query, RecordHistory, RecordId, RecordRef};
 use shore_view::text;
 use yew::prelude::*;

@@ -1,6 +1,6 @@
 //! The legend: what the marks on the stage mean.
 
-use shore_page::state::RequestKind;
+use shore_page_model::state::RequestKind;
 use yew::prelude::*;
 
 use crate::ui::router::Link;

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::{App, Dialog, FlowMsg, Msg, Selection};
+use shore_page_model::state::{App, Dialog, FlowMsg, Msg, Selection};
 use shore_sim::{
     Acknowledgement, Action, ClientAction, ClientSpec, CommitTime, ConsumerSpec, GroupProtocol, LinkEnd, OnError,
 };

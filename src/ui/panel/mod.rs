@@ -21,7 +21,7 @@ mod transaction;
 
 use std::rc::Rc;
 
-use shore_page::state::{App, Msg, Selection};
+use shore_page_model::state::{App, Msg, Selection};
 use shore_view::message::Details;
 use shore_view::text;
 use wasm_bindgen::JsCast;

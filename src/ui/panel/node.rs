@@ -5,8 +5,8 @@ use std::rc::Rc;
 
 use shore_base::{Collect, NodeId};
 use shore_lesson::Control;
-use shore_page::state::App;
-use shore_page::state::summary::zones::{self, Site};
+use shore_page_model::state::App;
+use shore_page_model::state::summary::zones::{self, Site};
 use shore_sim::{Action, LinkEnd, NodeAction};
 use shore_view::message::{EventEntry, MachineMetrics, Node, NodeState, Subject};
 use shore_view::text;

@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_page::state::layout::segment_bar::{self, SegmentBar};
-use shore_page::state::{App, Dialog};
+use shore_page_model::state::layout::segment_bar::{self, SegmentBar};
+use shore_page_model::state::{App, Dialog};
 use shore_sim::{Action, AdminAction};
 use shore_view::message::{
     Cleaning, Details, EventEntry, Partition, PartitionDetails, ProducerState, Query, SegmentDetails, Subject,

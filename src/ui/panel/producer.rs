@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::{App, Dialog, request_faults};
+use shore_page_model::state::{App, Dialog, request_faults};
 use shore_sim::{Acks, Action, ClientAction, ClientSpec, LinkAction, LinkEnd, ProducerSpec};
 use shore_view::message::Producer;
 use shore_view::text;

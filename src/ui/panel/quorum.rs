@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::{App, Selection};
+use shore_page_model::state::{App, Selection};
 use shore_view::message::{Node, NodeState};
 use shore_view::text;
 use yew::prelude::*;

@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_page::state::record_tools::{Formats, RecordChoice, RecordSet};
-use shore_page::state::{App, Dialog, Msg, Selection};
+use shore_page_model::state::record_tools::{Formats, RecordChoice, RecordSet};
+use shore_page_model::state::{App, Dialog, Msg, Selection};
 use shore_sim::Acknowledgement;
 use shore_view::message::dead_letter::{DeadLetter, header_value, is_error_header, root_cause};
 use shore_view::message::format::{self, Format};

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::{App, RequestKind, request_faults};
+use shore_page_model::state::{App, RequestKind, request_faults};
 use shore_sim::Action;
 use shore_view::message::{Details, Exchange, FrameDetails, Query};
 use shore_view::text;

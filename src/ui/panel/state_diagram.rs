@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::layout::state_diagram::{HALF_BOX, StateBox, StateDiagram};
+use shore_page_model::state::layout::state_diagram::{HALF_BOX, StateBox, StateDiagram};
 use shore_view::message::EventEntry;
 use yew::prelude::*;
 

@@ -2,9 +2,9 @@
 
 use std::rc::Rc;
 
-use shore_page::state::summary::replica::health_summary;
-use shore_page::state::summary::topics::{listed_partitions, record_count};
-use shore_page::state::{App, Dialog};
+use shore_page_model::state::summary::replica::health_summary;
+use shore_page_model::state::summary::topics::{listed_partitions, record_count};
+use shore_page_model::state::{App, Dialog};
 use shore_view::message::{Config, EventEntry, Partition, Query, Subject, Topic};
 use shore_view::text;
 use yew::prelude::*;

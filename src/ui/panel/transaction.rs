@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_page::state::App;
-use shore_page::state::layout::state_diagram::TRANSACTION;
+use shore_page_model::state::App;
+use shore_page_model::state::layout::state_diagram::TRANSACTION;
 use shore_view::message::Subject;
 use shore_view::text;
 use yew::prelude::*;

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::Msg;
+use shore_page_model::state::Msg;
 use shore_view::examples::EMPTY_CLUSTER;
 use shore_view::message::Storage;
 use shore_view::text;

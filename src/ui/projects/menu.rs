@@ -1,7 +1,7 @@
 //! The menu at the start of the toolbar: the recent projects, and what can be done with this one.
 
-use shore_page::protocol::{Origin, ProjectCommand};
-use shore_page::state::Dialog;
+use shore_page_model::protocol::{Origin, ProjectCommand};
+use shore_page_model::state::Dialog;
 use shore_view::examples::EMPTY_CLUSTER;
 use web_sys::HtmlElement;
 use yew::prelude::*;

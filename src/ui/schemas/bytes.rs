@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::RefreshKey;
+use shore_page_model::state::RefreshKey;
 use shore_view::message::format::{self, Format};
 use shore_view::message::{ByteLayout, Content, FieldBytes, Query, Record, Samples, SchemaFormat};
 use shore_view::text;

@@ -5,7 +5,7 @@ mod subject;
 
 use std::rc::Rc;
 
-use shore_page::state::{App, Dialog, RefreshKey};
+use shore_page_model::state::{App, Dialog, RefreshKey};
 use shore_view::message::{Query, SchemaDraft, SchemaFormat, SchemaPage, SchemaQuery};
 use yew::prelude::*;
 

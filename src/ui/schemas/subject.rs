@@ -1,6 +1,6 @@
 //! A subject: its level, its versions, their differences, and its last rejected change.
 
-use shore_page::state::Dialog;
+use shore_page_model::state::Dialog;
 use shore_registry::COMPATIBILITY_LEVELS;
 use shore_sim::{Action, RegistryAction};
 use shore_view::message::{DiffLine, RejectedChange, SubjectDetails, Verdict, VersionSummary};

@@ -3,8 +3,8 @@
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_page::state::summary::service::member_cards;
-use shore_page::state::{Guide, Msg, Selection};
+use shore_page_model::state::summary::service::member_cards;
+use shore_page_model::state::{Guide, Msg, Selection};
 use shore_sim::NO_GROUP;
 use shore_view::message::{
     AssignedPartition, Group, GroupLag, GroupType, LagOrigin, Member, OutcomeFilter, Ownership, ProcessorState,

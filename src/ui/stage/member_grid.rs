@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::Selection;
+use shore_page_model::state::Selection;
 use shore_view::message::{Group, Member};
 use shore_view::text;
 use yew::prelude::*;

@@ -17,7 +17,7 @@ pub mod zone;
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_page::state::{Selection, Tapes, TopicChoice};
+use shore_page_model::state::{Selection, Tapes, TopicChoice};
 use shore_view::message::{Group, Producer, Screen, Transaction};
 use shore_view::text;
 use yew::prelude::*;

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::layout::overview::{Label, LabelKind, Overview, Side};
+use shore_page_model::state::layout::overview::{Label, LabelKind, Overview, Side};
 use shore_view::message::{Partition, RecordTape};
 use web_sys::HtmlInputElement;
 use yew::prelude::*;

@@ -3,8 +3,8 @@
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_page::state::Selection;
-use shore_page::state::summary::outcomes::describe_outcome;
+use shore_page_model::state::Selection;
+use shore_page_model::state::summary::outcomes::describe_outcome;
 use shore_view::message::{
     BatchState, Group, Handling, Partition, Query, RecordTape, RecordText, TapeCell, TapeQuery, TapeRecord,
 };

@@ -4,8 +4,8 @@ use std::rc::Rc;
 
 use shore_experiment::scenario::clock;
 use shore_lesson::Control;
-use shore_page::state::summary::outcomes::{self, Tone};
-use shore_page::state::{Msg, Selection};
+use shore_page_model::state::summary::outcomes::{self, Tone};
+use shore_page_model::state::{Msg, Selection};
 use shore_sim::{Action, ClientAction, ClientSpec, ProducerSpec, Rate};
 use shore_view::message::{OutcomeFilter, Producer, Transaction};
 use shore_view::text;

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_page::state::Guide;
+use shore_page_model::state::Guide;
 use shore_view::message::{Group, Lane, Rebalance, Screen};
 use shore_view::text;
 use yew::prelude::*;

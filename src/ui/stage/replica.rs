@@ -2,10 +2,10 @@
 
 use std::rc::Rc;
 
-use shore_page::state::layout::columns::Detail;
-use shore_page::state::layout::tape::{Block, Tape};
-use shore_page::state::summary::replica::ReplicaStatus;
-use shore_page::state::{Msg, Selection};
+use shore_page_model::state::layout::columns::Detail;
+use shore_page_model::state::layout::tape::{Block, Tape};
+use shore_page_model::state::summary::replica::ReplicaStatus;
+use shore_page_model::state::{Msg, Selection};
 use shore_view::message::{Batch, BatchState, Partition};
 use shore_view::text;
 use wasm_bindgen::JsCast;

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::Guide;
+use shore_page_model::state::Guide;
 use shore_sim::{Action, RecordSpec};
 use shore_view::message::SentRecord;
 use shore_view::text;

@@ -1,6 +1,6 @@
 //! Share groups: the state of each record below its tape, and the records that a member holds.
 
-use shore_page::state::Selection;
+use shore_page_model::state::Selection;
 use shore_sim::{Acknowledgement, Action, ClientAction};
 use shore_view::message::{Group, Lock, Member, RecordTape, ShareCell, ShareRow, ShareState};
 use shore_view::text;

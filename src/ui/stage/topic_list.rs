@@ -3,8 +3,8 @@
 use std::rc::Rc;
 
 use shore_base::SmallSort;
-use shore_page::state::summary::replica::health_summary;
-use shore_page::state::{Msg, Selection, shared_prefix};
+use shore_page_model::state::summary::replica::health_summary;
+use shore_page_model::state::{Msg, Selection, shared_prefix};
 use shore_view::message::{Group, GroupLag, Producer, Screen};
 use shore_view::text;
 use web_sys::HtmlInputElement;

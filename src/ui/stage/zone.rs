@@ -3,8 +3,8 @@
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_page::state::Selection;
-use shore_page::state::summary::zones::{self, LocalMembers, Site};
+use shore_page_model::state::Selection;
+use shore_page_model::state::summary::zones::{self, LocalMembers, Site};
 use shore_sim::{Action, LinkEnd, ZoneAction};
 use shore_view::message::{Node, NodeState, Producer, Screen, Zone};
 use shore_view::text;

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_page::protocol::Command;
+use shore_page_model::protocol::Command;
 use shore_view::message::{EventMark, History};
 use yew::prelude::*;
 

@@ -5,8 +5,8 @@ mod activity;
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_page::protocol::Command;
-use shore_page::state::Dialog;
+use shore_page_model::protocol::Command;
+use shore_page_model::state::Dialog;
 use shore_sim::{Action, ClockAction, Speed};
 use shore_view::message::{Clock, History};
 use shore_view::text;

@@ -5,9 +5,9 @@ mod menu;
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_page::protocol::{Command, ProjectCommand, RunChoice};
-use shore_page::state::summary::replica::health_summary;
-use shore_page::state::{App, CompareMsg, Dialog, FlowMsg, Msg};
+use shore_page_model::protocol::{Command, ProjectCommand, RunChoice};
+use shore_page_model::state::summary::replica::health_summary;
+use shore_page_model::state::{App, CompareMsg, Dialog, FlowMsg, Msg};
 use shore_sim::{Action, AdminAction, GroupProtocol};
 use shore_view::message::{NodeState, Screen};
 use yew::prelude::*;

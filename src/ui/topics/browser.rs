@@ -4,9 +4,9 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use shore_page::state::Selection;
-use shore_page::state::record_tools::{Formats, PartitionOffset};
-use shore_page::state::summary::topics;
+use shore_page_model::state::Selection;
+use shore_page_model::state::record_tools::{Formats, PartitionOffset};
+use shore_page_model::state::summary::topics;
 use shore_view::message::dead_letter::is_error_header;
 use shore_view::message::{Query, Record, RecordPage, SeekTarget, Topic};
 use shore_view::text;

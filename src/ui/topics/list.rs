@@ -2,9 +2,9 @@
 
 use std::rc::Rc;
 
-use shore_page::state::summary::replica::health_summary;
-use shore_page::state::summary::topics;
-use shore_page::state::{Dialog, Msg, Selection};
+use shore_page_model::state::summary::replica::health_summary;
+use shore_page_model::state::summary::topics;
+use shore_page_model::state::{Dialog, Msg, Selection};
 use shore_view::message::{Config, Outage, Query, Screen, Topic};
 use shore_view::text;
 use yew::prelude::*;

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use shore_base::Collect;
-use shore_page::state::RecordList;
-use shore_page::state::record_tools::{PartitionOffset, RecordChoice, RecordSet};
+use shore_page_model::state::RecordList;
+use shore_page_model::state::record_tools::{PartitionOffset, RecordChoice, RecordSet};
 use shore_view::message::{
     BatchState, Direction, Offsets, Partition, RecordFilter, RecordPage, RecordPart, RecordQuery, SeekTarget, Topic,
 };

@@ -8,7 +8,7 @@ mod selection;
 mod tools;
 mod topic;
 
-use shore_page::state::{App, Msg};
+use shore_page_model::state::{App, Msg};
 use yew::prelude::*;
 
 use self::list::TopicList;

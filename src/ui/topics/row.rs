@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_page::state::Selection;
-use shore_page::state::record_tools::{Formats, PartitionOffset};
+use shore_page_model::state::Selection;
+use shore_page_model::state::record_tools::{Formats, PartitionOffset};
 use shore_view::message::dead_letter::{DeadLetter, header_value};
 use shore_view::message::format::{self, Format};
 use shore_view::message::{BatchState, Content, Record};

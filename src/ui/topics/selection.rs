@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use shore_page::state::record_tools::{self, PartitionOffset, RecordChoice, RecordSet};
-use shore_page::state::{Dialog, RecordList};
+use shore_page_model::state::record_tools::{self, PartitionOffset, RecordChoice, RecordSet};
+use shore_page_model::state::{Dialog, RecordList};
 use shore_view::message::Record;
 use shore_view::text;
 use yew::prelude::*;

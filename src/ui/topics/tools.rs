@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use shore_page::state::Dialog;
+use shore_page_model::state::Dialog;
 use shore_view::message::{RecordPart, SeekTarget, Topic};
 use shore_view::text;
 use wasm_bindgen::JsCast;

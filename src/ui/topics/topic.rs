@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use shore_page::state::record_tools::{Formats, PartitionOffset};
-use shore_page::state::summary::topics::{self, listed_partitions};
-use shore_page::state::{Dialog, Selection};
+use shore_page_model::state::record_tools::{Formats, PartitionOffset};
+use shore_page_model::state::summary::topics::{self, listed_partitions};
+use shore_page_model::state::{Dialog, Selection};
 use shore_view::message::{Config, Outage, Partition, Query, RecordPage, Screen, Topic};
 use shore_view::text;
 use yew::prelude::*;

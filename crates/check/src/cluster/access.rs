@@ -17,7 +17,7 @@ use shore_wire::message;
 use shore_wire::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use shore_wire::messages::{KafkaRequest, ProduceRequest, SaslAuthenticateRequest, SaslHandshakeRequest};
 
-use super::setup::PARTITIONS;
+use super::blueprint::PARTITIONS;
 use crate::checker::BrokenInvariant;
 
 const INVARIANT: &str = "51: a client without the permission writes nothing";
@@ -73,7 +73,7 @@ impl fmt::Display for Intrusion {
 }
 
 /// Creates the topic and its ACL.
-pub(super) fn setup() -> [Action; 2] {
+pub(super) fn blueprint() -> [Action; 2] {
     let lines = [
         format!("add-acl user=intruder operations=WRITE resource=TOPIC name={VAULT} deny=true"),
         format!("create-topic name={VAULT} partitions={PARTITIONS}"),

@@ -7,8 +7,8 @@ use serde_json::Value;
 use shore_base::{Duration, Random};
 use shore_sim::{Action, World};
 
+use super::blueprint::one_of;
 use super::registry;
-use super::setup::one_of;
 use super::swarm::{FaultStep, Plan, TIME_WITH_FAULTS};
 
 /// The prefix of the workers, and of their clients, groups and topics.
@@ -17,7 +17,7 @@ pub(super) const INVARIANT: &str = "59: change data capture loses no change, and
 const TOPIC: &str = "connect.public.items";
 const WORKERS: [&str; 2] = ["connect-1", "connect-2"];
 
-pub(super) fn setup() -> [Action; 3] {
+pub(super) fn blueprint() -> [Action; 3] {
     let table = "CREATE TABLE items (id serial PRIMARY KEY, version int DEFAULT 0)";
     [action(&format!("create-topic name={TOPIC} partitions=2")), sql(table), insert()]
 }

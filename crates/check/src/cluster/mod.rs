@@ -1,5 +1,5 @@
 //! The scenario of all runs: 25 seconds of producers, transactions and groups under a swarm of faults (`swarm`).
-//! `setup` has the clients of a cluster with several brokers, and `workloads` those of a single node.
+//! `blueprint` has the clients of a cluster with several brokers, and `workloads` those of a single node.
 //!
 //! Then all faults are repaired, and the cluster must become idle, with all replicas in sync. `agreement`, `in_sync`
 //! and `bit_flips` have the invariants that compare the nodes with each other, and `access` that of logins and ACLs.
@@ -7,6 +7,7 @@
 mod access;
 mod agreement;
 mod bit_flips;
+mod blueprint;
 mod connect;
 mod coordinators;
 mod effects;
@@ -15,7 +16,6 @@ mod ledger;
 mod modern_groups;
 mod registry;
 mod requests;
-mod setup;
 mod streams;
 mod swarm;
 mod workloads;
@@ -37,10 +37,10 @@ use crate::idle;
 use crate::run::{Outcome, Run};
 use agreement::AgreementChecker;
 use bit_flips::BitFlips;
+use blueprint::{Blueprint, OFFSETS_CHECK_INTERVAL, PARTITIONS, SHORT_OFFSETS_RETENTION, SINGLE_NODE, one_of};
 use coordinators::CoordinatorChecker;
 use in_sync::InSyncChecker;
 use registry::{Registrations, RegistryRequest};
-use setup::{OFFSETS_CHECK_INTERVAL, PARTITIONS, SHORT_OFFSETS_RETENTION, SINGLE_NODE, Setup, one_of};
 use swarm::TIME_WITH_FAULTS;
 
 pub(crate) use swarm::FaultStep;
@@ -61,7 +61,7 @@ const SEEDS_WITH_FIXED_CRASH: u64 = 150;
 
 pub(crate) struct Cluster {
     seed: u64,
-    setup: Setup,
+    blueprint: Blueprint,
     /// Decides when a single node crashes first, and how it restarts.
     restarts: Random,
     agreement: AgreementChecker,
@@ -77,18 +77,18 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     pub fn new(seed: u64) -> Self {
-        Self::with_setup(seed, Setup::of_seed(seed))
+        Self::with_blueprint(seed, Blueprint::of_seed(seed))
     }
 
     pub fn with_one_node(seed: u64) -> Self {
-        Self::with_setup(seed, Setup::with_one_node(seed))
+        Self::with_blueprint(seed, Blueprint::with_one_node(seed))
     }
 
-    fn with_setup(seed: u64, setup: Setup) -> Self {
-        let in_sync = InSyncChecker::new(setup.durability, setup.controllers[0]);
+    fn with_blueprint(seed: u64, blueprint: Blueprint) -> Self {
+        let in_sync = InSyncChecker::new(blueprint.durability, blueprint.controllers[0]);
         Self {
             seed,
-            setup,
+            blueprint,
             restarts: Random::stream(seed, "restarts"),
             agreement: AgreementChecker::default(),
             coordinators: CoordinatorChecker::default(),
@@ -104,7 +104,7 @@ impl Cluster {
         let mut cluster = Self::new(seed);
         cluster.streams_auditor = Some(Auditor::read_committed().with_name("pipeline-auditor"));
         // The ceiling would delete inputs that are not processed yet.
-        cluster.setup.memory_ceiling_bytes = None;
+        cluster.blueprint.memory_ceiling_bytes = None;
         cluster
     }
 
@@ -115,7 +115,7 @@ impl Cluster {
     pub fn with_connect(seed: u64) -> Self {
         let mut cluster = Self { has_connect: true, ..Self::new(seed) };
         // The ceiling would delete changes that are not in the bucket yet.
-        cluster.setup.memory_ceiling_bytes = None;
+        cluster.blueprint.memory_ceiling_bytes = None;
         cluster
     }
 
@@ -126,7 +126,7 @@ impl Cluster {
 
     /// Draws the faults from the seed, in the order of their times.
     pub fn plan_faults(&self) -> Vec<(Instant, FaultStep)> {
-        let mut plan = swarm::plan(self.seed, &self.setup);
+        let mut plan = swarm::plan(self.seed, &self.blueprint);
         if self.streams_auditor.is_some() {
             plan.extend(streams::plan_faults(self.seed));
             plan.sort_by_key(|(at, _)| *at);
@@ -144,7 +144,7 @@ impl Cluster {
 
     /// The time between two checks of the nodes. A check costs as much as a few hundred events.
     pub fn check_interval(&self, now: Instant) -> Duration {
-        if !self.setup.is_single_node() {
+        if !self.blueprint.is_single_node() {
             return Duration::from_millis(500);
         }
         let has_faults = now < Instant::ZERO + START + TIME_WITH_FAULTS;
@@ -159,19 +159,19 @@ impl Cluster {
 
     /// The views of the running nodes.
     pub fn node_views(&self, world: &World) -> Vec<NodeView> {
-        self.views_of(world, &self.setup.nodes())
+        self.views_of(world, &self.blueprint.nodes())
     }
 
     /// Compares the nodes with each other.
     pub fn check_views(&mut self, world: &World, views: &[NodeView]) -> Vec<BrokenInvariant> {
-        if self.setup.is_single_node() {
+        if self.blueprint.is_single_node() {
             return Vec::new();
         }
         let mut broken = self.agreement.check(views);
         broken.extend(access::check(views));
         broken.extend(self.in_sync.check_all(world));
         broken.extend(self.in_sync.check_starts(world));
-        broken.extend(self.bit_flips.check(world, &self.in_sync, &self.setup.brokers, None));
+        broken.extend(self.bit_flips.check(world, &self.in_sync, &self.blueprint.brokers, None));
         broken
     }
 
@@ -196,13 +196,13 @@ impl Run {
         self.check_registry()?;
         self.check_connect()?;
         self.wait_for_clients(|run, view| run.is_idle(view) && streams::is_done(&run.world))?;
-        if self.scenario.setup.has_modern_groups {
+        if self.scenario.blueprint.has_modern_groups {
             self.wait_for_clients(|run, view| modern_groups::is_share_group_done(&run.world, view))?;
         }
-        if self.scenario.setup.is_single_node() {
+        if self.scenario.blueprint.is_single_node() {
             return self.audit_single_node();
         }
-        let topics: Vec<String> = self.scenario.setup.topics().into_iter().map(str::to_owned).collect();
+        let topics: Vec<String> = self.scenario.blueprint.topics().into_iter().map(str::to_owned).collect();
         self.audit(&topics)?;
         self.check_streams()?;
         self.check_ledger()
@@ -210,7 +210,7 @@ impl Run {
 
     /// Called for each event, after the checker has seen it.
     pub fn on_event(&mut self, event: &Event) {
-        if !self.scenario.setup.is_single_node() {
+        if !self.scenario.blueprint.is_single_node() {
             self.check_event(event);
         }
         if let Some(auditor) = &mut self.scenario.streams_auditor {
@@ -220,7 +220,7 @@ impl Run {
             // A broker has no events for the topics that it learns of while it starts.
             EventKind::NodeReady { .. } => self.next_check = event.at,
             // The plan cannot know when a crash at a store call happens, and no client works until the node is back.
-            EventKind::NodeKilled { node, .. } if self.scenario.setup.is_single_node() => {
+            EventKind::NodeKilled { node, .. } if self.scenario.blueprint.is_single_node() => {
                 let downtime = Duration::from_millis(1 + self.scenario.restarts.below(3_000));
                 self.world.act_at(event.at + downtime, Action::Node(*node, NodeAction::Start));
             }
@@ -234,31 +234,31 @@ impl Run {
     }
 
     fn start(&mut self) -> Outcome {
-        self.log(self.scenario.setup.to_string());
-        if self.scenario.setup.memory_ceiling_bytes.is_some() {
+        self.log(self.scenario.blueprint.to_string());
+        if self.scenario.blueprint.memory_ceiling_bytes.is_some() {
             self.checker.allow_memory_ceiling();
         }
-        if self.scenario.setup.has_short_offsets_retention {
+        if self.scenario.blueprint.has_short_offsets_retention {
             self.checker.set_offsets_retention(SHORT_OFFSETS_RETENTION, OFFSETS_CHECK_INTERVAL);
         }
-        if !self.scenario.setup.is_single_node() {
+        if !self.scenario.blueprint.is_single_node() {
             self.world.keep_ledger();
         }
-        for config in self.scenario.setup.node_configs() {
+        for config in self.scenario.blueprint.node_configs() {
             self.world.boot(config, Disk::Model(DiskModel::default()));
         }
-        if self.scenario.setup.is_single_node() && self.scenario.setup.is_crash_safe() {
+        if self.scenario.blueprint.is_single_node() && self.scenario.blueprint.is_crash_safe() {
             self.plan_first_crash()?;
         }
-        for (delay, action) in &self.scenario.setup.workloads {
+        for (delay, action) in &self.scenario.blueprint.workloads {
             self.world.act_at(Instant::ZERO + START + *delay, action.clone());
         }
         self.advance_to(Instant::ZERO + START - Duration::from_millis(500))?;
-        for topic in self.scenario.setup.topics() {
+        for topic in self.scenario.blueprint.topics() {
             self.act(format!("create-topic name={topic} partitions={PARTITIONS}").parse().expect("an action"))?;
         }
-        if self.scenario.setup.is_secured {
-            access::setup().into_iter().try_for_each(|action| self.act(action))?;
+        if self.scenario.blueprint.is_secured {
+            access::blueprint().into_iter().try_for_each(|action| self.act(action))?;
         }
         if self.scenario.streams_auditor.is_some() {
             self.act(
@@ -267,18 +267,18 @@ impl Run {
             self.revive_streams()?;
         }
         if self.scenario.has_connect {
-            for action in connect::setup().into_iter().chain(connect::revive(&self.world, self.scenario.seed)) {
+            for action in connect::blueprint().into_iter().chain(connect::revive(&self.world, self.scenario.seed)) {
                 self.act(action)?;
             }
         }
-        if self.scenario.setup.has_modern_groups {
+        if self.scenario.blueprint.has_modern_groups {
             self.act(modern_groups::configure_share_group())?;
             for (delay, action) in modern_groups::plan_members(self.scenario.seed) {
                 self.world.act_at(Instant::ZERO + START + delay, action);
             }
         }
         self.advance_to(Instant::ZERO + START)?;
-        for client in self.scenario.setup.clients() {
+        for client in self.scenario.blueprint.clients() {
             self.act(client)?;
         }
         Ok(())
@@ -286,9 +286,9 @@ impl Run {
 
     /// The swarm begins too late for the store calls that format the disk and create the first topics.
     fn plan_first_crash(&mut self) -> Outcome {
-        let Cluster { seed, setup, restarts, .. } = &mut self.scenario;
+        let Cluster { seed, blueprint, restarts, .. } = &mut self.scenario;
         let calls = 1 + if *seed < SEEDS_WITH_FIXED_CRASH { *seed } else { restarts.below(400) };
-        let power = setup.is_synced();
+        let power = blueprint.is_synced();
         self.act(Action::Node(SINGLE_NODE, NodeAction::CrashInCalls { calls, power }))
     }
 
@@ -314,13 +314,13 @@ impl Run {
     }
 
     fn flip_bit(&mut self, node: NodeId, partition: &str, seed: u64) {
-        let Cluster { setup, in_sync, bit_flips, .. } = &mut self.scenario;
+        let Cluster { blueprint, in_sync, bit_flips, .. } = &mut self.scenario;
         // The memory ceiling deletes batches at any time.
-        if self.world.node(node).is_some() || setup.memory_ceiling_bytes.is_some() {
+        if self.world.node(node).is_some() || blueprint.memory_ceiling_bytes.is_some() {
             return;
         }
         let Some(committed) = in_sync.committed(partition) else { return };
-        if let Some(offset) = bit_flips.flip(&mut self.world, (node, &setup.brokers), partition, &committed, seed) {
+        if let Some(offset) = bit_flips.flip(&mut self.world, (node, &blueprint.brokers), partition, &committed, seed) {
             in_sync.on_bit_flipped(node, partition);
             self.checker.counts.flipped_bits += 1;
             self.log(format_args!("node {node}: the batch at {offset} of {partition} is damaged"));
@@ -328,13 +328,13 @@ impl Run {
     }
 
     fn check_event(&mut self, event: &Event) {
-        let Cluster { setup, agreement, in_sync, coordinators, bit_flips, .. } = &mut self.scenario;
+        let Cluster { blueprint, agreement, in_sync, coordinators, bit_flips, .. } = &mut self.scenario;
         let mut broken = Vec::new();
         broken.extend(agreement.observe(event));
         broken.extend(coordinators.observe(event));
         broken.extend(in_sync.observe(&self.world, event));
         if let Some(node) = in_sync.node_that_loses_files(event) {
-            broken.extend(bit_flips.check(&self.world, in_sync, &setup.brokers, Some(node)));
+            broken.extend(bit_flips.check(&self.world, in_sync, &blueprint.brokers, Some(node)));
         }
         for (leader, partition, end) in self.checker.take_acknowledged() {
             broken.extend(in_sync.check_commit(&self.world, leader, partition, end));
@@ -355,7 +355,7 @@ impl Run {
             self.act(Action::Zone(ZoneAction::Reconnect { zone: zone.name.to_string() }))?;
         }
         self.act(Action::Fault(FaultAction::RemoveRule { name: None }))?;
-        for node in self.scenario.setup.nodes() {
+        for node in self.scenario.blueprint.nodes() {
             for repair in effects::NODE_REPAIRS {
                 self.act(Action::Node(node, repair))?;
             }
@@ -365,12 +365,12 @@ impl Run {
 
     /// Lets offsets expire before the audit. In most runs the auditors read what the node recovers from its files.
     fn audit_single_node(&mut self) -> Outcome {
-        if self.scenario.setup.has_short_offsets_retention {
+        if self.scenario.blueprint.has_short_offsets_retention {
             self.advance_to(self.world.now() + SHORT_OFFSETS_RETENTION + 3 * OFFSETS_CHECK_INTERVAL)?;
         }
-        let Cluster { setup, restarts, .. } = &mut self.scenario;
-        let shutdown = match setup.is_crash_safe() {
-            true => one_of(restarts, &[Some(NodeAction::Stop), Some(setup.crash_action()), None]),
+        let Cluster { blueprint, restarts, .. } = &mut self.scenario;
+        let shutdown = match blueprint.is_crash_safe() {
+            true => one_of(restarts, &[Some(NodeAction::Stop), Some(blueprint.crash_action()), None]),
             false => Some(NodeAction::Stop),
         };
         if let Some(shutdown) = shutdown {
@@ -411,8 +411,8 @@ impl Run {
             return Ok(());
         }
         // An isolated bootstrap server keeps serving stale metadata. The swarm's isolations end too soon to show that.
-        let isolated = LinkEnd::Node(self.scenario.setup.brokers[0]);
-        let has_isolation = self.scenario.setup.brokers.len() >= 3 && self.scenario.seed.is_multiple_of(3);
+        let isolated = LinkEnd::Node(self.scenario.blueprint.brokers[0]);
+        let has_isolation = self.scenario.blueprint.brokers.len() >= 3 && self.scenario.seed.is_multiple_of(3);
         if has_isolation {
             self.act(Action::Link(LinkAction::Isolate { of: isolated.clone() }))?;
         }
@@ -459,7 +459,7 @@ impl Run {
         if self.scenario.bit_flips.has_allowed_loss {
             return Ok(());
         }
-        ledger::compare(&self.world, &self.scenario.setup.topics(), &self.checker.counts)
+        ledger::compare(&self.world, &self.scenario.blueprint.topics(), &self.checker.counts)
             .or_else(|details| self.fail("the ledger agrees with the checker and the logs", details))
     }
 
@@ -474,10 +474,10 @@ impl Run {
 
     /// Runs until all nodes are ready and `find_obstacle` finds nothing in the views of the brokers.
     fn wait_until(&mut self, find_obstacle: impl Fn(&Self, &[NodeView]) -> Option<String>) -> Outcome {
-        let is_single_node = self.scenario.setup.is_single_node();
+        let is_single_node = self.scenario.blueprint.is_single_node();
         let end = self.world.now() + if is_single_node { MAX_SINGLE_NODE_RECOVERY_TIME } else { MAX_RECOVERY_TIME };
         loop {
-            for node in self.scenario.setup.nodes() {
+            for node in self.scenario.blueprint.nodes() {
                 if self.world.node(node).is_none() {
                     self.act(Action::Node(node, NodeAction::Start))?;
                 }
@@ -494,7 +494,7 @@ impl Run {
             }
             let obstacle = match self.world.snapshot().nodes.iter().find(|node| node.state != NodeState::Ready) {
                 Some(node) => Some(format!("node {} is {:?}", node.id, node.state)),
-                None => find_obstacle(self, &self.scenario.views_of(&self.world, &self.scenario.setup.brokers)),
+                None => find_obstacle(self, &self.scenario.views_of(&self.world, &self.scenario.blueprint.brokers)),
             };
             match obstacle {
                 None => return Ok(()),

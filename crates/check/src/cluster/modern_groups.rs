@@ -5,7 +5,7 @@ use shore_base::{NodeId, Random};
 use shore_broker::view::NodeView;
 use shore_sim::{Action, World};
 
-use super::setup::{SOURCE, one_of};
+use super::blueprint::{SOURCE, one_of};
 use crate::checker::modern_groups::{DELIVERY_LIMIT, MIXED_GROUP, SHARE_GROUP};
 
 /// Short times, so that sessions and locks expire and the state topic is pruned during a run.

@@ -9,7 +9,7 @@ use shore_base::{Duration, Random};
 use shore_registry::{NAME, REQUEST_TIMEOUT};
 use shore_sim::{Action, ClientAction, World};
 
-use super::setup::one_of;
+use super::blueprint::one_of;
 use super::swarm::{FaultStep, Plan, TIME_WITH_FAULTS};
 
 pub(super) const INVARIANT: &str = "58: the registry keeps each acknowledged version, and no id names two schemas";

@@ -15,7 +15,7 @@ use shore_wire::messages::{
     IncrementalAlterConfigsRequest, KafkaRequest, StrBytes,
 };
 
-use super::setup::{SOURCE, shuffle};
+use super::blueprint::{SOURCE, shuffle};
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Request {

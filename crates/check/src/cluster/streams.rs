@@ -10,7 +10,7 @@ use shore_sim::{Action, StreamsSpec, World};
 use shore_streams::instance::Status;
 use shore_streams::{Config, TestDriver};
 
-use super::setup::{SOURCE, one_of};
+use super::blueprint::{SOURCE, one_of};
 use super::swarm::{FaultStep, Plan, TIME_WITH_FAULTS};
 use crate::ReadRecords;
 

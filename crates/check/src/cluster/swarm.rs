@@ -7,13 +7,13 @@ use std::ops::Range;
 
 use core::time::Duration;
 use shore_base::{NodeId, Random};
-use shore_explore::search::draw_faults;
+use shore_fault_search::search::draw_faults;
 use shore_sim::{Action, AdminAction, LinkAction, LinkEnd, NodeAction, Speed};
 
 use super::access::{Intrusion, VAULT};
+use super::blueprint::{Blueprint, CHANGING, CLIENTS, COPY, PARTITIONS, SINGLE_NODE, SOURCE, ZONES, one_of, shuffle};
 use super::registry::RegistryRequest;
 use super::requests::Request;
-use super::setup::{CHANGING, CLIENTS, COPY, PARTITIONS, SINGLE_NODE, SOURCE, Setup, ZONES, one_of, shuffle};
 use crate::checker::modern_groups::MIXED_GROUP;
 
 /// All faults begin within this time.
@@ -112,9 +112,9 @@ impl fmt::Display for FaultStep {
 /// The steps of a run in order, each with its time since the clients started.
 pub(super) type Plan = Vec<(Duration, FaultStep)>;
 
-pub(super) fn plan(seed: u64, setup: &Setup) -> Plan {
-    let mut swarm = Swarm { setup, random: Random::stream(seed, "swarm"), plan: Vec::new(), faults: Vec::new() };
-    for (name, percent, max_faults, plan_fault) in kinds_of(setup) {
+pub(super) fn plan(seed: u64, blueprint: &Blueprint) -> Plan {
+    let mut swarm = Swarm { blueprint, random: Random::stream(seed, "swarm"), plan: Vec::new(), faults: Vec::new() };
+    for (name, percent, max_faults, plan_fault) in kinds_of(blueprint) {
         let count;
         (count, swarm.random) = draw_faults(seed, name, percent, max_faults);
         for _ in 0..count {
@@ -126,16 +126,16 @@ pub(super) fn plan(seed: u64, setup: &Setup) -> Plan {
     swarm.plan
 }
 
-fn kinds_of(setup: &Setup) -> Vec<Kind> {
-    if !setup.is_single_node() {
+fn kinds_of(blueprint: &Blueprint) -> Vec<Kind> {
+    if !blueprint.is_single_node() {
         return KINDS.to_vec();
     }
-    let crashes = SINGLE_NODE_CRASHES.into_iter().filter(|_| setup.is_crash_safe());
+    let crashes = SINGLE_NODE_CRASHES.into_iter().filter(|_| blueprint.is_crash_safe());
     crashes.chain(SINGLE_NODE_KINDS).collect()
 }
 
 struct Swarm<'a> {
-    setup: &'a Setup,
+    blueprint: &'a Blueprint,
     random: Random,
     plan: Plan,
     /// The node and the time of each fault so far.
@@ -146,12 +146,12 @@ impl Swarm<'_> {
     /// Cuts the links of a broker one after the other, and heals them in another order. All this happens within one
     /// session timeout, so the broker stays in the cluster while it misses metadata changes and records.
     fn burst(&mut self) {
-        let node = self.pick(&self.setup.brokers);
+        let node = self.pick(&self.blueprint.brokers);
         let start = self.millis(500..20_000);
-        let length = self.within(Duration::from_secs(1)..self.setup.session_timeout - Duration::from_secs(1));
+        let length = self.within(Duration::from_secs(1)..self.blueprint.session_timeout - Duration::from_secs(1));
         self.faults.push((node, start..start + length));
-        let dedicated = self.setup.nodes().split_off(self.setup.brokers.len());
-        let brokers = self.setup.brokers.iter().map(|broker| vec![*broker]);
+        let dedicated = self.blueprint.nodes().split_off(self.blueprint.brokers.len());
+        let brokers = self.blueprint.brokers.iter().map(|broker| vec![*broker]);
         for others in brokers.chain([dedicated]) {
             let from = self.within(start..start + length / 3);
             let until = self.within(start + length * 2 / 3..start + length);
@@ -166,11 +166,11 @@ impl Swarm<'_> {
 
     /// A crash that loses no stored record. Half of them happen during a store call.
     fn crash(&mut self) {
-        let (node, time) = self.fault(&self.setup.nodes());
-        let power = self.setup.is_synced();
+        let (node, time) = self.fault(&self.blueprint.nodes());
+        let power = self.blueprint.is_synced();
         let crash = match self.random.percent(50) {
             true => NodeAction::CrashInCalls { calls: 1 + self.random.below(5), power },
-            false => self.setup.crash_action(),
+            false => self.blueprint.crash_action(),
         };
         self.act_on_node(node, time, crash, NodeAction::Start);
     }
@@ -179,7 +179,8 @@ impl Swarm<'_> {
     fn crash_at_any_call(&mut self) {
         let (_, at) = self.aim(&[SINGLE_NODE]);
         let max_calls = self.pick(&[20, 200]);
-        let crash = NodeAction::CrashInCalls { calls: 1 + self.random.below(max_calls), power: self.setup.is_synced() };
+        let crash =
+            NodeAction::CrashInCalls { calls: 1 + self.random.below(max_calls), power: self.blueprint.is_synced() };
         self.faults.push((SINGLE_NODE, at..at + Duration::from_secs(2)));
         self.act(at, Action::Node(SINGLE_NODE, crash));
     }
@@ -192,53 +193,53 @@ impl Swarm<'_> {
         let latency = self.millis(30..200);
         self.faults.push((SINGLE_NODE, start..end));
         self.act_on_node(SINGLE_NODE, start..end, NodeAction::SlowDisk { latency }, NodeAction::HealDisk);
-        self.act(end, Action::Node(SINGLE_NODE, self.setup.crash_action()));
+        self.act(end, Action::Node(SINGLE_NODE, self.blueprint.crash_action()));
     }
 
     fn stop(&mut self) {
-        let (node, time) = self.fault(&self.setup.nodes());
+        let (node, time) = self.fault(&self.blueprint.nodes());
         self.act_on_node(node, time, NodeAction::Stop, NodeAction::Start);
     }
 
     /// Clients still reach the node, but no other node does.
     fn isolate(&mut self) {
-        let (node, time) = self.fault(&self.setup.nodes());
-        self.cut_links(node, &self.setup.nodes(), time);
+        let (node, time) = self.fault(&self.blueprint.nodes());
+        self.cut_links(node, &self.blueprint.nodes(), time);
     }
 
     fn isolate_by_action(&mut self) {
-        let (node, time) = self.fault(&self.setup.nodes());
+        let (node, time) = self.fault(&self.blueprint.nodes());
         self.act_line(time.start, &format!("isolate of={node}"));
         self.act_line(time.end, &format!("reconnect of={node}"));
     }
 
     /// A broker still serves clients and followers, but learns no metadata.
     fn cut_off_controllers(&mut self) {
-        let (node, time) = self.fault(&self.setup.brokers);
-        self.cut_links(node, &self.setup.controllers, time);
+        let (node, time) = self.fault(&self.blueprint.brokers);
+        self.cut_links(node, &self.blueprint.controllers, time);
     }
 
     /// A controller reaches the brokers, but not the other controllers.
     fn split_quorum(&mut self) {
-        let (node, time) = self.fault(&self.setup.controllers);
-        self.cut_links(node, &self.setup.controllers, time);
+        let (node, time) = self.fault(&self.blueprint.controllers);
+        self.cut_links(node, &self.blueprint.controllers, time);
     }
 
     fn cut_node_link(&mut self) {
-        let (node, time) = self.fault(&self.setup.nodes());
-        let other = self.pick(&self.setup.nodes());
+        let (node, time) = self.fault(&self.blueprint.nodes());
+        let other = self.pick(&self.blueprint.nodes());
         let oneway = self.random.percent(30);
         self.cut_link((LinkEnd::Node(node), LinkEnd::Node(other)), oneway, time);
     }
 
     fn fail_disk(&mut self) {
-        let (node, time) = self.fault(&self.setup.nodes());
+        let (node, time) = self.fault(&self.blueprint.nodes());
         let fault = self.pick(&[NodeAction::FillDisk, NodeAction::FailDisk, NodeAction::LockDisk]);
         self.act_on_node(node, time, fault, NodeAction::HealDisk);
     }
 
     fn slow_disk(&mut self) {
-        let (node, time) = self.fault(&self.setup.nodes());
+        let (node, time) = self.fault(&self.blueprint.nodes());
         let max_millis = self.pick(&[100, 1_000]);
         let latency = self.millis(1..max_millis);
         self.act_on_node(node, time, NodeAction::SlowDisk { latency }, NodeAction::HealDisk);
@@ -246,8 +247,8 @@ impl Swarm<'_> {
 
     /// As in Apache Kafka, the quorum is not safe if a voter forgets its votes, so voters keep their disks.
     fn replace_disk(&mut self) {
-        let mut brokers = self.setup.brokers.clone();
-        brokers.retain(|broker| !self.setup.controllers.contains(broker));
+        let mut brokers = self.blueprint.brokers.clone();
+        brokers.retain(|broker| !self.blueprint.controllers.contains(broker));
         if brokers.is_empty() {
             return;
         }
@@ -260,22 +261,22 @@ impl Swarm<'_> {
 
     /// Unless writes are synced, a broker can lose records that it has reported as stored.
     fn lose_power(&mut self) {
-        let (node, time) = self.fault(&self.setup.nodes());
+        let (node, time) = self.fault(&self.blueprint.nodes());
         self.act_on_node(node, time, NodeAction::LosePower, NodeAction::Start);
     }
 
     fn cut_client_link(&mut self) {
-        let (node, time) = self.fault(&self.setup.brokers);
-        let client = LinkEnd::Client(self.pick(&self.setup.client_names));
+        let (node, time) = self.fault(&self.blueprint.brokers);
+        let client = LinkEnd::Client(self.pick(&self.blueprint.client_names));
         self.cut_link((client, LinkEnd::Node(node)), false, time);
     }
 
     /// Most connections break while a response is in flight.
     fn drop_connections(&mut self) {
-        let (node, at) = self.aim(&self.setup.nodes());
-        let from = match self.setup.is_single_node() || self.random.percent(50) {
-            true => LinkEnd::Client(self.pick(&self.setup.client_names)),
-            false => LinkEnd::Node(self.pick(&self.setup.nodes())),
+        let (node, at) = self.aim(&self.blueprint.nodes());
+        let from = match self.blueprint.is_single_node() || self.random.percent(50) {
+            true => LinkEnd::Client(self.pick(&self.blueprint.client_names)),
+            false => LinkEnd::Node(self.pick(&self.blueprint.nodes())),
         };
         let to = Some(LinkEnd::Node(node));
         let responses = self.random.below(4);
@@ -283,7 +284,7 @@ impl Swarm<'_> {
     }
 
     fn slow_links(&mut self) {
-        let (node, time) = self.fault(&self.setup.nodes());
+        let (node, time) = self.fault(&self.blueprint.nodes());
         let slow = self.millis(5..400);
         for (at, latency) in [(time.start, slow), (time.end, Duration::from_millis(1))] {
             let of = Some(LinkEnd::Node(node));
@@ -293,7 +294,7 @@ impl Swarm<'_> {
 
     /// The repair leaves the latency of clients unchanged, so this fault must end within [`TIME_WITH_FAULTS`].
     fn slow_client_links(&mut self) {
-        let client = LinkEnd::Client(self.pick(&self.setup.client_names));
+        let client = LinkEnd::Client(self.pick(&self.blueprint.client_names));
         let start = self.millis(1_000..12_000);
         let end = start + self.millis(500..7_000);
         let slow = self.millis(50..1_500);
@@ -305,7 +306,7 @@ impl Swarm<'_> {
 
     /// After the repair, the clocks still show different times.
     fn drift_clock(&mut self) {
-        let node = self.pick(&self.setup.nodes());
+        let node = self.pick(&self.blueprint.nodes());
         let at = self.millis(0..10_000);
         let speed = Speed(70 + self.random.below(61) as u32);
         self.act(at, Action::Node(node, NodeAction::DriftClock { speed }));
@@ -313,7 +314,7 @@ impl Swarm<'_> {
 
     fn elect(&mut self) {
         let (node, time) = match self.faults.is_empty() {
-            true => self.fault(&self.setup.brokers),
+            true => self.fault(&self.blueprint.brokers),
             false => one_of(&mut self.random, &self.faults),
         };
         self.move_leaders(node, time);
@@ -322,7 +323,7 @@ impl Swarm<'_> {
     /// The last member with the consumer protocol leaves, and the coordinator moves before the others have rebalanced.
     /// This happens late, because any later change of the members would also start a rebalance.
     fn elect_after_downgrade(&mut self) {
-        if !self.setup.has_modern_groups {
+        if !self.blueprint.has_modern_groups {
             return;
         }
         let joins = self.millis(15_000..18_000);
@@ -333,7 +334,7 @@ impl Swarm<'_> {
             &format!("add-consumer name={MIXED_GROUP}-last group={MIXED_GROUP} topics={SOURCE} {settings}"),
         );
         self.act_line(leaves, &format!("stop actor={MIXED_GROUP}-last"));
-        let broker = self.pick(&self.setup.brokers);
+        let broker = self.pick(&self.blueprint.brokers);
         let election = Request::MoveLeaders { seed: self.random.below(1_000) };
         let elects = leaves + self.millis(20..100);
         self.plan.push((elects, FaultStep::Send(broker, election)));
@@ -341,7 +342,7 @@ impl Swarm<'_> {
 
     /// Moves the leaders of all partitions several times during a fault of `node`, through other brokers.
     fn move_leaders(&mut self, node: NodeId, time: Range<Duration>) {
-        let others: Vec<NodeId> = self.setup.brokers.iter().copied().filter(|broker| *broker != node).collect();
+        let others: Vec<NodeId> = self.blueprint.brokers.iter().copied().filter(|broker| *broker != node).collect();
         for _ in 0..2 + self.random.below(3) {
             let at = self.within(time.clone());
             let broker = self.pick(&others);
@@ -351,7 +352,7 @@ impl Swarm<'_> {
 
     /// Moves a partition to other brokers, and sometimes changes its replication factor.
     fn move_replicas(&mut self) {
-        let (_, at) = self.aim(&self.setup.brokers);
+        let (_, at) = self.aim(&self.blueprint.brokers);
         let topic = self.pick(&[SOURCE, SOURCE, COPY, "__consumer_offsets", "__transaction_state"]).to_owned();
         let partition = self.random.below(PARTITIONS as u64) as i32;
         let mut replicas = self.shuffled_brokers();
@@ -373,7 +374,7 @@ impl Swarm<'_> {
 
     /// Creates a topic, and perhaps deletes it again.
     fn create_topic(&mut self) {
-        let (_, at) = self.aim(&self.setup.brokers);
+        let (_, at) = self.aim(&self.blueprint.brokers);
         let name = format!("extra-{}", self.plan.len());
         self.act_line(at, &format!("create-topic name={name} partitions=1"));
         if self.random.percent(50) {
@@ -422,10 +423,10 @@ impl Swarm<'_> {
 
     /// Deletes a topic that has records and creates it again, mostly while a broker is down and misses both.
     fn recreate_topic(&mut self) {
-        if !self.setup.has_changing_topic {
+        if !self.blueprint.has_changing_topic {
             return;
         }
-        let (node, aimed) = self.aim(&self.setup.brokers);
+        let (node, aimed) = self.aim(&self.blueprint.brokers);
         // After an early deletion, the new topic can outgrow the old one before the broker is back.
         let early = self.millis(1_000..4_000);
         let start = self.pick(&[aimed, early]);
@@ -439,7 +440,7 @@ impl Swarm<'_> {
         self.act_line(created, &format!("create-topic name={CHANGING} partitions={PARTITIONS}"));
         if self.random.percent(70) {
             // So much metadata that a snapshot replaces the deletion.
-            let others: Vec<NodeId> = self.setup.brokers.iter().copied().filter(|broker| *broker != node).collect();
+            let others: Vec<NodeId> = self.blueprint.brokers.iter().copied().filter(|broker| *broker != node).collect();
             let broker = self.pick(&others);
             self.plan.push((created, FaultStep::Send(broker, Request::AlterClientQuotas { entries: 2 })));
         }
@@ -458,25 +459,25 @@ impl Swarm<'_> {
     }
 
     fn delete_records(&mut self) {
-        let (_, at) = self.aim(&self.setup.brokers);
+        let (_, at) = self.aim(&self.blueprint.brokers);
         let partition = self.random.below(PARTITIONS as u64);
         let offset = self.pick(&[-1, -1, 3, 10, 30]);
-        if self.setup.has_changing_topic {
+        if self.blueprint.has_changing_topic {
             self.act_line(at, &format!("delete-records topic={CHANGING} partition={partition} offset={offset}"));
         }
     }
 
     fn add_partitions(&mut self) {
-        let (_, at) = self.aim(&self.setup.brokers);
+        let (_, at) = self.aim(&self.blueprint.brokers);
         let total = PARTITIONS as u64 + 1 + self.random.below(3);
-        if self.setup.has_changing_topic {
+        if self.blueprint.has_changing_topic {
             self.act_line(at, &format!("create-partitions topic={CHANGING} total={total}"));
         }
     }
 
     /// Makes some requests of clients fail. The errors are those that a real fault could cause.
     fn add_rule(&mut self) {
-        let (node, time) = self.fault(&self.setup.brokers);
+        let (node, time) = self.fault(&self.blueprint.brokers);
         let api = self.pick(&["Produce", "Produce", "Fetch", "OffsetCommit", "Heartbeat", "JoinGroup", "EndTxn"]);
         let error = if matches!(api, "Produce" | "Fetch") { "NOT_LEADER_OR_FOLLOWER" } else { "NOT_COORDINATOR" };
         let delay = self.millis(10..3_000).as_millis();
@@ -496,27 +497,27 @@ impl Swarm<'_> {
     }
 
     fn set_rack(&mut self) {
-        let (node, at) = self.aim(&self.setup.brokers);
+        let (node, at) = self.aim(&self.blueprint.brokers);
         let rack = self.pick(&ZONES);
         self.act_line(at, &format!("set-rack node={node} rack={rack}"));
     }
 
     /// The consumers of the zone still reach its followers, which fall behind.
     fn isolate_zone(&mut self) {
-        if !self.setup.has_zones {
+        if !self.blueprint.has_zones {
             return;
         }
-        let (node, time) = self.fault(&self.setup.brokers);
+        let (node, time) = self.fault(&self.blueprint.brokers);
         let zone = ZONES[(node.0 - 1) as usize % ZONES.len()];
         self.act_line(time.start, &format!("isolate-zone zone={zone}"));
         self.act_line(time.end, &format!("reconnect-zone zone={zone}"));
     }
 
     fn change_zones(&mut self) {
-        if !self.setup.has_zones {
+        if !self.blueprint.has_zones {
             return;
         }
-        let (_, at) = self.aim(&self.setup.brokers);
+        let (_, at) = self.aim(&self.blueprint.brokers);
         let client = self.pick(&CLIENTS);
         let zone = self.pick(&ZONES[..2]);
         let millis = 1 + self.random.below(30);
@@ -526,7 +527,7 @@ impl Swarm<'_> {
 
     /// An action that must not disturb the clients for long.
     fn administer(&mut self) {
-        let (_, at) = self.aim(&self.setup.brokers);
+        let (_, at) = self.aim(&self.blueprint.brokers);
         let partition = self.random.below(PARTITIONS as u64);
         let config = self.pick(&["segment.ms=2000", "index.interval.bytes=64", "min.insync.replicas=2"]);
         let line = self.pick(&[
@@ -541,7 +542,7 @@ impl Swarm<'_> {
 
     /// The throttle stays after the repair, so replicas must get in sync in spite of it.
     fn throttle_replication(&mut self) {
-        let broker = self.pick(&self.setup.brokers);
+        let broker = self.pick(&self.blueprint.brokers);
         let at = self.millis(300..12_000);
         let side = self.pick(&["leader", "follower"]);
         let bytes_per_second = self.pick(&[1_000, 5_000]);
@@ -550,38 +551,38 @@ impl Swarm<'_> {
 
     /// The quota stays after the repair. That of a consumer allows the largest batch of the producers.
     fn throttle_client(&mut self) {
-        let (_, at) = self.aim(&self.setup.brokers);
+        let (_, at) = self.aim(&self.blueprint.brokers);
         let client = self.pick(&CLIENTS);
         let (quota, bytes_per_second) = self.pick(&[("producer_byte_rate", 300), ("consumer_byte_rate", 1_500)]);
         self.act_line(at, &format!("set-quota quota={quota} limit={bytes_per_second} client={client}"));
     }
 
     fn intrude(&mut self) {
-        let (broker, at) = self.aim(&self.setup.brokers);
+        let (broker, at) = self.aim(&self.blueprint.brokers);
         let intrusion = self.pick(&Intrusion::ALL);
-        if self.setup.is_secured {
+        if self.blueprint.is_secured {
             self.plan.push((at, FaultStep::Intrude(broker, intrusion)));
         }
     }
 
     /// Adds an ACL and removes it later. None of these outweighs the DENY ACL, or covers the topic of another client.
     fn change_acl(&mut self) {
-        let (_, added) = self.aim(&self.setup.brokers);
+        let (_, added) = self.aim(&self.blueprint.brokers);
         let removed = added + self.millis(0..5_000);
         let user = self.pick(&["intruder", "*", "guest"]);
         let operations = self.pick(&["WRITE", "ALL", "READ,DESCRIBE"]);
         let pattern = self.pick(&["name=vault", "name=vault prefixed=true", "name=va prefixed=true"]);
         let acl = format!("user={user} operations={operations} resource=TOPIC {pattern}");
-        if self.setup.is_secured {
+        if self.blueprint.is_secured {
             self.act_line(added, &format!("add-acl {acl}"));
             self.act_line(removed, &format!("remove-acl {acl}"));
         }
     }
 
     fn change_user(&mut self) {
-        let (_, added) = self.aim(&self.setup.brokers);
+        let (_, added) = self.aim(&self.blueprint.brokers);
         let removed = added + self.millis(0..15_000);
-        if self.setup.is_secured {
+        if self.blueprint.is_secured {
             self.act_line(added, "add-user name=guest password=welcome");
             self.act_line(removed, "remove-user name=guest");
         }
@@ -589,7 +590,7 @@ impl Swarm<'_> {
 
     /// The larger requests have more records than fit into one batch of the metadata log.
     fn send_large_request(&mut self) {
-        let (broker, at) = self.aim(&self.setup.brokers);
+        let (broker, at) = self.aim(&self.blueprint.brokers);
         let entries = self.pick(&[40, 300]);
         let request = self.pick(&[
             Request::AlterClientQuotas { entries },
@@ -646,7 +647,7 @@ impl Swarm<'_> {
     }
 
     fn shuffled_brokers(&mut self) -> Vec<i32> {
-        let mut brokers: Vec<i32> = self.setup.brokers.iter().map(|broker| broker.0).collect();
+        let mut brokers: Vec<i32> = self.blueprint.brokers.iter().map(|broker| broker.0).collect();
         shuffle(&mut self.random, &mut brokers);
         brokers
     }
@@ -718,7 +719,7 @@ mod tests {
             "`failover` plans them",
         ),
         (&["stop-mirror-maker", "start-cluster"], "they consist of stop and start-node"),
-        (&["configure-nodes"], "`setup` gives the nodes their configs"),
+        (&["configure-nodes"], "`blueprint` gives the nodes their configs"),
         (&["advertise"], "it consists of a restart and of links that are cut for clients"),
         (&["send"], "it is a Produce request like those of the simulated producers"),
     ];
@@ -727,9 +728,9 @@ mod tests {
     fn each_action_is_in_the_swarm_or_has_a_reason_not_to_be() {
         let mut used = BTreeSet::new();
         for seed in 0..300 {
-            let setup = Setup::of_seed(seed);
-            let steps = plan(seed, &setup).into_iter().map(|(_, step)| step);
-            for step in steps.chain(setup.clients().into_iter().map(FaultStep::Act)) {
+            let blueprint = Blueprint::of_seed(seed);
+            let steps = plan(seed, &blueprint).into_iter().map(|(_, step)| step);
+            for step in steps.chain(blueprint.clients().into_iter().map(FaultStep::Act)) {
                 used.extend(
                     step.to_string().split(' ').next().filter(|_| matches!(step, FaultStep::Act(_))).map(String::from),
                 );

@@ -2,7 +2,7 @@
 //!
 //! Each run is complete by itself, so one that cannot be replayed does not affect the others. Run 3 has these files:
 //!
-//! - `3.start`: a recording with its setup and no inputs. A cluster from before there were projects has none.
+//! - `3.start`: a recording with its initial state and no inputs. A cluster from before there were projects has none.
 //! - `3.inputs`: all its inputs. This only grows.
 //! - `3.state`: where it ends, and its outcome.
 //! - `3.txt`: its [`RunLog`], which any version can read.
@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use shore_base::{Collect, Duration, Instant, SmallMap, WallTime};
-use shore_history::recording::{Recording, Setup, VERSION, encode_inputs};
+use shore_history::recording::{InitialState, Recording, VERSION, encode_inputs};
 use shore_history::timeline::{Input, Position, Timeline, Watcher};
 use shore_log::memory::MemoryStore;
 use shore_log::storage::{FileName, ReadRange, StoreOp};
@@ -44,7 +44,7 @@ pub struct Journal {
 /// The part of a run that comes before the timeline begins.
 #[derive(Clone, Default)]
 struct Origin {
-    /// Empty if the setup is unknown.
+    /// Empty if the initial state is unknown.
     start: Bytes,
     inputs: Bytes,
     version: u32,
@@ -55,7 +55,7 @@ struct Origin {
 /// Every version must be able to read this, so it must not change.
 #[derive(Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 struct State {
-    /// The [`VERSION`] that began the run, or 0 if its setup is unknown.
+    /// The [`VERSION`] that began the run, or 0 if its initial state is unknown.
     version: u32,
     started_millis: i64,
     steps: u64,
@@ -131,10 +131,10 @@ impl Journal {
         Recording::decode(&self.read("new")?).ok()
     }
 
-    /// How the oldest run has begun, among those whose setup is known.
-    pub fn first_setup(&self) -> Option<Setup> {
+    /// How the oldest run has begun, among those whose initial state is known.
+    pub fn first_initial_state(&self) -> Option<InitialState> {
         let mut numbers = self.numbers().collect_set().into_iter();
-        numbers.find_map(|run| Some(Recording::decode(&self.read(&format!("{run}.start"))?).ok()?.setup))
+        numbers.find_map(|run| Some(Recording::decode(&self.read(&format!("{run}.start"))?).ok()?.initial_state))
     }
 
     /// The files below [`DIRECTORY`].
@@ -169,9 +169,9 @@ impl Journal {
         (state.end(), WallTime::from_millis(state.wall_millis))
     }
 
-    /// Follows a timeline that begins with this setup.
-    pub fn follow_from_start(&mut self, setup: &Setup) {
-        let recording = Recording::of_setup(setup.clone());
+    /// Follows a timeline that begins with this initial state.
+    pub fn follow_from_start(&mut self, initial_state: &InitialState) {
+        let recording = Recording::of_initial_state(initial_state.clone());
         let start = recording.encode().map_or(Bytes::new(), Bytes::from);
         self.origin = Origin { start, version: VERSION, ..Origin::default() };
         self.written = SmallMap::new();
@@ -192,8 +192,13 @@ impl Journal {
     }
 
     /// Follows a timeline that has replayed a stored run. Returns false if it has not reached the same end.
-    pub fn follow_replay<W: Watcher>(&mut self, run: u32, setup: &Setup, timeline: &Timeline<W>) -> bool {
-        self.follow_from_start(setup);
+    pub fn follow_replay<W: Watcher>(
+        &mut self,
+        run: u32,
+        initial_state: &InitialState,
+        timeline: &Timeline<W>,
+    ) -> bool {
+        self.follow_from_start(initial_state);
         let is_same =
             |state: State| (state.end(), state.file_bytes) == (timeline.end(), timeline.last_world().file_bytes());
         let has_same_end = self.state(run).is_some_and(is_same);
@@ -295,7 +300,7 @@ impl Journal {
         }
     }
 
-    /// The setup and the inputs of a run, unless a replay would give another run.
+    /// The initial state and the inputs of a run, unless a replay would give another run.
     pub fn recording(&self, run: u32) -> Option<Recording> {
         self.obstacle(run).is_none_or(|obstacle| obstacle == Obstacle::TooLong).then_some(())?;
         let inputs = self.read(&format!("{run}.inputs"))?;

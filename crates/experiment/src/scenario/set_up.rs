@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use shore_base::{Duration, Uuid, WallTime};
 use shore_broker::NodeConfig;
-use shore_history::recording::Setup;
+use shore_history::recording::InitialState;
 use shore_history::reload::set_rack;
 use shore_sim::layout::{Layout, base_config, on_localhost};
 use shore_sim::{
@@ -74,12 +74,12 @@ impl SetUp {
     }
 
     /// How a world with this set-up begins.
-    pub fn to_start(&self, cluster_id: Uuid, seed: u64, wall: WallTime) -> Setup {
+    pub fn to_start(&self, cluster_id: Uuid, seed: u64, wall: WallTime) -> InitialState {
         let mut nodes = node_configs(&Layout::new(self.brokers), cluster_id, seed);
         for node in &mut nodes {
             set_rack(node, &self.actions);
         }
-        Setup { seed, wall, nodes, disk_capacity: Some(DISK_BYTES), script: self.lines() }
+        InitialState { seed, wall, nodes, disk_capacity: Some(DISK_BYTES), script: self.lines() }
     }
 
     /// The names of the first and the second cluster, and the brokers of the second.

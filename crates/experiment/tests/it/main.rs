@@ -1,4 +1,4 @@
-//! Tests of projects, imports and comparisons. The checker of `shore-page` has those of reloads.
+//! Tests of projects, imports and comparisons. The checker of `shore-page-model` has those of reloads.
 
 mod clusters;
 mod compare;

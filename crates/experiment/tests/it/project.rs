@@ -4,18 +4,19 @@ use bytes::Bytes;
 use shore_base::{Duration, Uuid, WallTime};
 use shore_experiment::project::{Journal, Obstacle, ProjectFile};
 use shore_experiment::scenario::{RunLog, Scenario, SetUp};
-use shore_history::recording::Setup;
+use shore_history::recording::InitialState;
 use shore_history::timeline::{Input, Timeline, Watcher};
 use shore_view::capture::Observer;
 
-fn start() -> (Setup, Timeline<Observer>) {
+fn start() -> (InitialState, Timeline<Observer>) {
     let script = "shore-script 1\ncreate-topic name=orders partitions=1\nadd-producer name=shop topic=orders rate=2\n";
-    let setup = Scenario::parse(script).unwrap().set_up.to_start(Uuid([1; 16]), 1, WallTime::from_millis(1 << 40));
+    let initial_state =
+        Scenario::parse(script).unwrap().set_up.to_start(Uuid([1; 16]), 1, WallTime::from_millis(1 << 40));
     let mut observer = Observer::default();
-    let world = setup.start(|world, events| observer.observe(world, events)).unwrap();
+    let world = initial_state.start(|world, events| observer.observe(world, events)).unwrap();
     let mut timeline = Timeline::new(world, observer, u64::MAX, || 0);
     timeline.advance(timeline.world().now() + Duration::from_secs(3));
-    (setup, timeline)
+    (initial_state, timeline)
 }
 
 fn file() -> ProjectFile {
@@ -46,7 +47,7 @@ fn a_file_that_is_changed_or_cut_anywhere_is_refused() {
 
 #[test]
 fn a_run_that_has_diverged_keeps_its_set_up_and_its_faults() {
-    let (setup, mut timeline) = start();
+    let (initial_state, mut timeline) = start();
     let mut log = RunLog::default();
     for action in ["restart-producer name=shop topic=orders rate=2 acks=1", "kill-node node=2"] {
         let action = action.parse().unwrap();
@@ -55,7 +56,7 @@ fn a_run_that_has_diverged_keeps_its_set_up_and_its_faults() {
         timeline.advance(timeline.world().now() + Duration::from_secs(1));
     }
     let mut journal = Journal::default();
-    journal.follow_from_start(&setup);
+    journal.follow_from_start(&initial_state);
     journal.update(&timeline, WallTime::from_millis(0));
     journal.describe(timeline.world(), log.to_text(SetUp::default));
     let mut journal = Journal::new(journal.files().clone());

@@ -13,7 +13,7 @@ use shore_sim::remote::{Message, ProgramId, Reports};
 use shore_sim::{Disk, ParseActionError, ScriptError, format_script, parse_script};
 use shore_wire::compress::{Codec, CompressError, MAX_DECOMPRESSED};
 
-use super::{Recording, Setup, VERSION, empty_disk};
+use super::{InitialState, Recording, VERSION, empty_disk};
 use crate::reload::Reload;
 use crate::timeline::{Input, Position};
 
@@ -90,11 +90,11 @@ impl Recording {
         let input = |(at, input): &(Position, Input)| Ok((store_position(*at), store_input(input)?));
         let stored = Stored {
             version: self.version,
-            seed: self.setup.seed,
-            wall_millis: self.setup.wall.as_millis(),
-            nodes: self.setup.nodes.iter().map(store_node).collect(),
-            disk_capacity: self.setup.disk_capacity,
-            script: format_script(&self.setup.script),
+            seed: self.initial_state.seed,
+            wall_millis: self.initial_state.wall.as_millis(),
+            nodes: self.initial_state.nodes.iter().map(store_node).collect(),
+            disk_capacity: self.initial_state.disk_capacity,
+            script: format_script(&self.initial_state.script),
             inputs: self.inputs.iter().map(input).collect::<Result<_, RecordingError>>()?,
             end: store_position(self.end),
             shown: store_position(self.shown),
@@ -142,7 +142,7 @@ impl Recording {
         };
         let inputs =
             stored.inputs.into_iter().filter(is_kept).map(|(at, input)| Ok((position(at), load_input(input)?)));
-        let setup = Setup {
+        let initial_state = InitialState {
             seed: stored.seed,
             wall: WallTime::from_millis(stored.wall_millis),
             nodes: stored.nodes.into_iter().map(load_node).collect::<Result<_, _>>()?,
@@ -150,7 +150,13 @@ impl Recording {
             script: parse_script(&stored.script).map_err(RecordingError::Script)?,
         };
         let inputs = inputs.collect::<Result<_, RecordingError>>()?;
-        Ok(Self { version: stored.version, setup, inputs, end: position(stored.end), shown: position(stored.shown) })
+        Ok(Self {
+            version: stored.version,
+            initial_state,
+            inputs,
+            end: position(stored.end),
+            shown: position(stored.shown),
+        })
     }
 }
 

@@ -1,6 +1,6 @@
 //! Recordings: a run as its seed and its timed inputs, for links and files.
 //!
-//! A world is determined by its [`Setup`] and its inputs, so a recording replays the same run, with the same leaders
+//! A world is determined by its [`InitialState`] and its inputs, so a recording replays the same run, with the same leaders
 //! and offsets. That holds for all builds with the same [`VERSION`].
 
 mod format;
@@ -24,7 +24,7 @@ pub struct Recording {
     /// The [`VERSION`] that has recorded the run.
     pub version: u32,
     /// The world to which the recorded inputs apply.
-    pub setup: Setup,
+    pub initial_state: InitialState,
     inputs: VecDeque<(Position, Input)>,
     end: Position,
     /// The point in time that was shown.
@@ -33,7 +33,7 @@ pub struct Recording {
 
 /// How a world begins, with empty disks.
 #[derive(Clone, Debug)]
-pub struct Setup {
+pub struct InitialState {
     pub seed: u64,
     pub wall: WallTime,
     pub nodes: Vec<NodeConfig>,
@@ -43,7 +43,7 @@ pub struct Setup {
     pub script: Vec<ScriptLine>,
 }
 
-impl Setup {
+impl InitialState {
     /// Starts a world that keeps a ledger, and runs the script. `on_events` gets all events.
     pub fn start(&self, on_events: impl FnMut(&World, &[Event])) -> Result<World, StartError> {
         let mut world = World::new(self.seed);
@@ -62,30 +62,35 @@ impl Setup {
 }
 
 impl Recording {
-    /// Records the current branch of a timeline that has begun with `setup`.
-    pub fn new<W: Watcher>(setup: Setup, timeline: &Timeline<W>) -> Self {
+    /// Records the current branch of a timeline that has begun with `initial_state`.
+    pub fn new<W: Watcher>(initial_state: InitialState, timeline: &Timeline<W>) -> Self {
         let inputs = timeline.inputs().iter().cloned().collect();
-        Self { version: VERSION, setup, inputs, end: timeline.end(), shown: timeline.position() }
+        Self { version: VERSION, initial_state, inputs, end: timeline.end(), shown: timeline.position() }
     }
 
-    /// All inputs after the setup, oldest first.
+    /// All inputs after the initial state, oldest first.
     pub fn inputs(&self) -> impl Iterator<Item = &Input> {
         self.inputs.iter().map(|(_, input)| input)
     }
 
     /// Records a run in which each action has followed everything else that was due at its time. It opens at `shown`.
-    pub fn of_actions(setup: Setup, actions: Vec<(Instant, Action)>, end: Instant, shown: Instant) -> Self {
+    pub fn of_actions(
+        initial_state: InitialState,
+        actions: Vec<(Instant, Action)>,
+        end: Instant,
+        shown: Instant,
+    ) -> Self {
         let position = |at| Position { steps: u64::MAX, at };
         let inputs = actions.into_iter().map(|(at, action)| (position(at), Input::Act(action))).collect();
-        Self { version: VERSION, setup, inputs, end: position(end), shown: position(shown) }
+        Self { version: VERSION, initial_state, inputs, end: position(end), shown: position(shown) }
     }
 
     /// A run that has not begun yet.
-    pub fn of_setup(setup: Setup) -> Self {
-        Self::of_actions(setup, Vec::new(), Instant::ZERO, Instant::ZERO)
+    pub fn of_initial_state(initial_state: InitialState) -> Self {
+        Self::of_actions(initial_state, Vec::new(), Instant::ZERO, Instant::ZERO)
     }
 
-    /// Whether there is anything to replay after the setup.
+    /// Whether there is anything to replay after the initial state.
     pub fn has_history(&self) -> bool {
         self.end.at > Instant::ZERO
     }
@@ -106,7 +111,7 @@ impl Recording {
         Self { end, shown: end, ..self }
     }
 
-    /// Replays up to `time` of the run, on a timeline that has begun with [`Self::setup`]. Returns false when the run
+    /// Replays up to `time` of the run, on a timeline that has begun with [`Self::initial_state`]. Returns false when the run
     /// is complete. The timeline is then at the point in time that was shown.
     pub fn replay<W: Watcher>(&mut self, timeline: &mut Timeline<W>, time: Duration) -> bool {
         let limit = timeline.world().now() + time;

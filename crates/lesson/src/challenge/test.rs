@@ -118,7 +118,7 @@ impl<'a> Test<'a> {
         }
         let first_failure = run.report.steps.iter().find(|step| step.kind == StepKind::BrokenGuarantee);
         let shown = first_failure.map_or(end, |step| Instant::from_micros(step.at_micros));
-        let recording = Recording::of_actions(self.prepared.setup.clone(), run.actions, end, shown);
+        let recording = Recording::of_actions(self.prepared.initial_state.clone(), run.actions, end, shown);
         Ok(RunReport { recording: recording.encode().map_err(String::from)?.into(), ..run.report })
     }
 

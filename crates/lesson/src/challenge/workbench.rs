@@ -9,7 +9,7 @@ use shore_broker::Node;
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::group::GroupEvent;
 use shore_connect::ConnectorView;
-use shore_history::recording::Setup;
+use shore_history::recording::InitialState;
 use shore_history::timeline::{Input, Timeline, Watcher};
 use shore_sim::snapshot::ActorState;
 use shore_sim::{
@@ -50,7 +50,7 @@ pub struct Prepared {
     /// The cluster.
     pub world: World,
     /// Leads to the same world, for recordings.
-    pub setup: Setup,
+    pub initial_state: InitialState,
     /// Has the changes that were applied.
     pub workbench: Workbench,
 }
@@ -80,15 +80,15 @@ impl Challenge {
         changes: &[Change],
         mut on_events: impl FnMut(&World, &[Event]),
     ) -> Result<Prepared, ChallengeError> {
-        let mut setup = self.text.header.empty_setup(SEED, FIXED_WALL_TIME);
-        for node in &mut setup.nodes {
+        let mut initial_state = self.text.header.empty_initial_state(SEED, FIXED_WALL_TIME);
+        for node in &mut initial_state.nodes {
             configure_node(node, self.start.iter().map(|line| &line.action));
         }
-        let mut world = setup.start(&mut on_events).map_err(String::from)?;
+        let mut world = initial_state.start(&mut on_events).map_err(String::from)?;
         let ready_at = world.now();
         let mut run_script = |world: &mut World, script: &[ScriptLine]| {
             let offset = world.now().since(ready_at);
-            setup.script.extend(script.iter().map(|line| ScriptLine { at: offset + line.at, ..line.clone() }));
+            initial_state.script.extend(script.iter().map(|line| ScriptLine { at: offset + line.at, ..line.clone() }));
             let mut command_error = None;
             world.start(script, |world, events| {
                 on_events(world, events);
@@ -117,7 +117,7 @@ impl Challenge {
             workbench.observed = target;
             workbench.check(&world);
         }
-        Ok(Prepared { world, setup, workbench })
+        Ok(Prepared { world, initial_state, workbench })
     }
 
     /// Takes actions as a learner would, and returns the resulting changes.

@@ -95,10 +95,10 @@ impl Incident {
     /// Runs the start script. `on_events` gets all events.
     pub fn begin(self: &Rc<Self>, mut on_events: impl FnMut(&World, &[Event])) -> Result<IncidentStart, StartError> {
         let seed = self.text.seed.into();
-        let mut setup = self.text.header.empty_setup(seed, FIXED_WALL_TIME);
-        setup.script.clone_from(&self.start);
+        let mut initial_state = self.text.header.empty_initial_state(seed, FIXED_WALL_TIME);
+        initial_state.script.clone_from(&self.start);
         let mut history = History::default();
-        let world = setup.start(|world, events| {
+        let world = initial_state.start(|world, events| {
             for event in events {
                 history.observe(event);
             }
@@ -131,7 +131,7 @@ impl Incident {
             quiet_since: None,
             report,
         };
-        Ok(IncidentStart { world, monitor, recording: Recording::of_actions(setup, actions, arrival, arrival) })
+        Ok(IncidentStart { world, monitor, recording: Recording::of_actions(initial_state, actions, arrival, arrival) })
     }
 
     pub(super) fn start_clients(&self) -> impl Iterator<Item = ClientSpec> {

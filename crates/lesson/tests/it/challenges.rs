@@ -175,7 +175,7 @@ fn the_recording_of_a_run_replays_that_run() {
     let run = test.run(1).unwrap();
     assert_eq!(test.run(1).as_ref(), Ok(&run));
     let mut recording = Recording::decode(&run.recording).unwrap();
-    let mut timeline = Timeline::new(recording.setup.start(|_, _| {}).unwrap(), (), u64::MAX, || 0);
+    let mut timeline = Timeline::new(recording.initial_state.start(|_, _| {}).unwrap(), (), u64::MAX, || 0);
     while recording.replay(&mut timeline, Duration::from_millis(100)) {}
     assert!(!timeline.is_at_end(), "it opens at the first broken guarantee");
     let retried = timeline.last_world().ledger().unwrap().records().counts(|_| true).retried;

@@ -27,8 +27,8 @@ pub fn course() -> Course {
 }
 
 pub fn start(lesson: &Rc<Lesson>, seed: u64) -> Result<Timeline<Progress>, String> {
-    let setup = Play::setup(lesson, seed, WallTime::from_millis(1_800_000_000_000));
-    let Play { mut world, progress } = Play::start(lesson.clone(), &setup, |_, _| {})?;
+    let initial_state = Play::initial_state(lesson, seed, WallTime::from_millis(1_800_000_000_000));
+    let Play { mut world, progress } = Play::start(lesson.clone(), &initial_state, |_, _| {})?;
     world.act(Action::Clock(ClockAction::Resume))?;
     Ok(Timeline::new(world, progress, u64::MAX, || 0))
 }

@@ -1,7 +1,7 @@
 //! Recordings replay their runs.
 
 use shore_base::{Duration, Instant, Uuid, WallTime};
-use shore_history::recording::{Recording, Setup, VERSION};
+use shore_history::recording::{InitialState, Recording, VERSION};
 use shore_history::timeline::{Input, Timeline};
 use shore_sim::layout::{Layout, base_config, on_localhost};
 use shore_sim::parse_script;
@@ -26,7 +26,7 @@ const ACTIONS: [&str; 6] = [
 fn a_recording_replays_the_same_run_and_opens_at_the_same_time() {
     let mut original = run();
     original.go_to(Instant::from_millis(31_234));
-    let bytes = Recording::new(setup(), &original).encode().unwrap();
+    let bytes = Recording::new(initial_state(), &original).encode().unwrap();
     assert!(bytes.len() < 1_000, "{} bytes", bytes.len());
     let replayed = replay(&bytes);
     let state = |timeline: &Timeline<()>| {
@@ -45,7 +45,7 @@ fn the_version_changes_with_the_behaviour() {
 #[test]
 fn a_recording_of_another_version_plays_its_actions() {
     let original = run();
-    let mut recording = Recording::new(setup(), &original);
+    let mut recording = Recording::new(initial_state(), &original);
     recording.version += 1;
     let replayed = replay(&recording.encode().unwrap());
     let states =
@@ -55,13 +55,13 @@ fn a_recording_of_another_version_plays_its_actions() {
 
 #[test]
 fn a_truncated_recording_is_refused() {
-    let bytes = Recording::new(setup(), &start(&setup())).encode().unwrap();
+    let bytes = Recording::new(initial_state(), &start(&initial_state())).encode().unwrap();
     assert!((0..bytes.len() - 8).all(|len| Recording::decode(&bytes[..len]).is_err()));
 }
 
-fn setup() -> Setup {
+fn initial_state() -> InitialState {
     let nodes = Layout::new(3).node_configs(&base_config(Uuid([1; 16]), 3, 5), on_localhost);
-    Setup {
+    InitialState {
         seed: 5,
         wall: WallTime::from_millis(1_800_000_000_000),
         nodes,
@@ -70,14 +70,14 @@ fn setup() -> Setup {
     }
 }
 
-fn start(setup: &Setup) -> Timeline<()> {
-    let mut world = setup.start(|_, _| {}).unwrap();
+fn start(initial_state: &InitialState) -> Timeline<()> {
+    let mut world = initial_state.start(|_, _| {}).unwrap();
     world.start_trace();
     Timeline::new(world, (), u64::MAX, || 0)
 }
 
 fn run() -> Timeline<()> {
-    let mut timeline = start(&setup());
+    let mut timeline = start(&initial_state());
     for action in ACTIONS {
         // The step puts the input between two steps at the same time.
         timeline.step();
@@ -89,7 +89,7 @@ fn run() -> Timeline<()> {
 
 fn replay(bytes: &[u8]) -> Timeline<()> {
     let mut recording = Recording::decode(bytes).unwrap();
-    let mut timeline = start(&recording.setup);
+    let mut timeline = start(&recording.initial_state);
     while recording.replay(&mut timeline, Duration::from_millis(700)) {}
     timeline
 }

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_java::Result;
+use shore_java_interpreter::Result;
 
 use super::options::{Options, require};
 use super::streams::{KEY_AND_VALUE, Repartition};

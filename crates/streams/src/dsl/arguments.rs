@@ -1,6 +1,6 @@
 //! Reads the arguments of a call from left to right. Their classes select the overload.
 
-use shore_java::{Call, Class, Exception, Native, Result, Value};
+use shore_java_interpreter::{Call, Class, Exception, Native, Result, Value};
 
 use super::options::Options;
 use super::{CATALOG, Handle};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use shore_base::{Collect, SmallMap, SmallSort};
-use shore_java::{Call, Exception, Position, Result, Value};
+use shore_java_interpreter::{Call, Exception, Position, Result, Value};
 
 use super::options::Options;
 use super::{StatedSerdes, invalid_topology};

@@ -1,6 +1,6 @@
 //! The supported classes of Kafka Streams.
 
-use shore_java::{Catalog, Class};
+use shore_java_interpreter::{Catalog, Class};
 
 pub const CATALOG: Catalog = Catalog {
     classes: &[

@@ -1,6 +1,6 @@
 //! The joins of streams and tables.
 
-use shore_java::{Exception, Result, Value};
+use shore_java_interpreter::{Exception, Result, Value};
 
 use super::options::Options;
 use super::streams::{KEY_AND_VALUE, Repartition};

@@ -12,7 +12,7 @@ mod options;
 mod streams;
 mod tables;
 
-use shore_java::{Call, Exception, Host, Interpreter, Machine, Native, Program, Result, Value};
+use shore_java_interpreter::{Call, Exception, Host, Interpreter, Machine, Native, Program, Result, Value};
 
 use self::arguments::Arguments;
 use self::builder::Builder;
@@ -40,7 +40,7 @@ pub fn compile(source: &str, config: &Config) -> Result<Topology> {
 }
 
 pub(crate) fn parse(source: &str) -> Result<Program> {
-    shore_java::parse(source, &CATALOG, &[&["builder"][..], &LOGGERS].concat())
+    shore_java_interpreter::parse(source, &CATALOG, &[&["builder"][..], &LOGGERS].concat())
 }
 
 /// The serdes that the source has stated. The others are the defaults of the config.

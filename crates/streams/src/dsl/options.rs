@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use shore_base::Collect;
-use shore_java::{CollectionKind, Exception, Native, Result, Type, Value};
+use shore_java_interpreter::{CollectionKind, Exception, Native, Result, Type, Value};
 
 use super::{Arguments, StatedSerdes};
 use crate::Serde;
@@ -181,7 +181,7 @@ impl Native for Options {
         true
     }
 
-    fn function(&self) -> Option<&shore_java::Function> {
+    fn function(&self) -> Option<&shore_java_interpreter::Function> {
         self.function.as_deref()
     }
 }

@@ -1,6 +1,6 @@
 //! `StreamsBuilder`, `KStream` and `BranchedKStream`.
 
-use shore_java::{CollectionKind, Exception, Interpreter, Machine, Result, Value};
+use shore_java_interpreter::{CollectionKind, Exception, Interpreter, Machine, Result, Value};
 
 use super::options::Options;
 use super::{Arguments, BUILDER, Builder, Handle, StatedSerdes, invalid_topology};

@@ -1,6 +1,6 @@
 //! `KTable` and `GlobalKTable`. A table has a store only if it is named or another operator needs it.
 
-use shore_java::Result;
+use shore_java_interpreter::Result;
 
 use super::builder::reachable;
 use super::options::Options;
@@ -72,7 +72,7 @@ impl Builder<'_> {
     }
 
     fn table_to_stream(&mut self, table: &Handle, arguments: &mut Arguments<'_>) -> Result<Handle> {
-        let has_mapper = matches!(arguments.rest(), [shore_java::Value::Function(_), ..]);
+        let has_mapper = matches!(arguments.rest(), [shore_java_interpreter::Value::Function(_), ..]);
         let mapper = has_mapper.then(|| arguments.lambda(KEY_AND_VALUE)).transpose()?;
         let name = self.name(&arguments.named(), "", "KTABLE-TOSTREAM");
         let node = self.add_plain_node(name, Operation::PassThrough, &[table.node])?;

@@ -172,7 +172,7 @@ enum Phase {
 type Partition = (TopicId, i32);
 
 impl Settings {
-    pub fn compile(&self) -> Result<(Topology, Config), Box<shore_java::Exception>> {
+    pub fn compile(&self) -> Result<(Topology, Config), Box<shore_java_interpreter::Exception>> {
         let config = Config::new(&self.application_id, &with_configs_of_source(&self.configs, &self.source)?)?;
         Ok((compile(&self.source, &config)?, config))
     }
@@ -185,7 +185,7 @@ impl Instance {
         client: ClientConfig,
         files: &LocalFiles,
         now: Instant,
-    ) -> Result<Self, Box<shore_java::Exception>> {
+    ) -> Result<Self, Box<shore_java_interpreter::Exception>> {
         let (topology, config) = settings.compile()?;
         let reader = ConsumerConfig {
             client: ClientConfig { allow_auto_create_topics: false, ..client.clone() },

@@ -3,7 +3,7 @@
 use shore_base::{Duration, Instant};
 use shore_client::calls::{self, NewTopic};
 use shore_client::{AdminEvent, CallId, CallOptions, Response};
-use shore_java::Exception;
+use shore_java_interpreter::Exception;
 use shore_wire::api::ApiKey;
 use shore_wire::error::ErrorCode;
 use shore_wire::messages::MetadataResponse;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde_json::Value as Json;
-use shore_java::{CollectionKind, Exception, RecordType, Result, Scalar, Type, Value};
+use shore_java_interpreter::{CollectionKind, Exception, RecordType, Result, Scalar, Type, Value};
 
 use super::malformed;
 
@@ -98,7 +98,7 @@ fn read_list(name: &str, declared: &Type, items: &[Json]) -> Result<Value> {
     for item in items {
         let value = read(name, declared, item)?;
         weight += value.weight();
-        shore_java::check_size(weight)?;
+        shore_java_interpreter::check_size(weight)?;
         values.push(value);
     }
     Value::collection(CollectionKind::ArrayList, values)

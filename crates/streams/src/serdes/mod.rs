@@ -6,7 +6,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use shore_java::{CollectionKind, Exception, Native, RecordType, Result, Scalar, Value};
+use shore_java_interpreter::{CollectionKind, Exception, Native, RecordType, Result, Scalar, Value};
 use shore_wire::codec::{DecodeError, Reader, Writer};
 
 use crate::classes::Window;

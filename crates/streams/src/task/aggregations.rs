@@ -1,6 +1,6 @@
 //! `count`, `reduce` and `aggregate`, with and without windows.
 
-use shore_java::{Result, Value};
+use shore_java_interpreter::{Result, Value};
 
 use super::execution::{Execution, NODE_COST, NULL_KEY, NULL_VALUE};
 use super::failure::{Interruption, Outcome};

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 use shore_client::{ConsumedRecord, key_hash};
-use shore_java::{Function, Interpreter, Machine, Result, Value};
+use shore_java_interpreter::{Function, Interpreter, Machine, Result, Value};
 
 use super::failure::{Interruption, Outcome};
 use super::inputs::Decoded;

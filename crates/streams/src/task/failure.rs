@@ -4,7 +4,7 @@ use std::fmt;
 
 use bytes::Bytes;
 use shore_client::TopicPartition;
-use shore_java::{Exception, Value};
+use shore_java_interpreter::{Exception, Value};
 
 use super::execution::Execution;
 use super::{Origins, Outgoing};
@@ -79,7 +79,7 @@ impl Execution<'_> {
         self.drop_record(node, "it caused an exception")
     }
 
-    fn send_dead_letter(&mut self, exception: &Exception, timestamp: i64) -> shore_java::Result<()> {
+    fn send_dead_letter(&mut self, exception: &Exception, timestamp: i64) -> shore_java_interpreter::Result<()> {
         self.machine.charge(2_000)?;
         let topology = self.shared.topology;
         let Some(topic) = topology.dead_letter_topic else { return Ok(()) };

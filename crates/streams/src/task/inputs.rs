@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use shore_client::ConsumedRecord;
-use shore_java::{Exception, Interpreter, Machine, Result, Value};
+use shore_java_interpreter::{Exception, Interpreter, Machine, Result, Value};
 
 use super::failure::streams_exception;
 use super::{MAX_TIMESTAMP, Origin, Origins, Record};

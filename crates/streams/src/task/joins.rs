@@ -1,7 +1,7 @@
 //! Stream-table, table-table and stream-stream joins.
 
 use bytes::Bytes;
-use shore_java::{Function, Result, Value};
+use shore_java_interpreter::{Function, Result, Value};
 use shore_wire::codec::{Reader, Writer};
 
 use super::execution::{Execution, NODE_COST, NULL_KEY, NULL_VALUE};

@@ -16,7 +16,7 @@ use std::rc::Rc;
 
 use shore_base::{Collect, SmallMap};
 use shore_client::ConsumedRecord;
-use shore_java::{Machine, Value};
+use shore_java_interpreter::{Machine, Value};
 
 use self::execution::Execution;
 use self::inputs::Inputs;

@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use bytes::Bytes;
 use rpds::{RedBlackTreeMap, RedBlackTreeSet};
-use shore_java::{Result, Value};
+use shore_java_interpreter::{Result, Value};
 
 use super::{MAX_TIMESTAMP, Origin, joins, suppression};
 use crate::serdes::{malformed, split_time};

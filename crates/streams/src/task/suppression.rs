@@ -1,7 +1,7 @@
 //! `suppress` holds back the updates of a row, and later emits only the last one.
 
 use bytes::Bytes;
-use shore_java::{Result, Value};
+use shore_java_interpreter::{Result, Value};
 use shore_wire::codec::{DecodeError, Reader, Writer};
 
 use super::execution::Execution;

@@ -1,7 +1,7 @@
 //! Reads and writes the rows of tables.
 
 use bytes::Bytes;
-use shore_java::{Exception, Function, Result, Value};
+use shore_java_interpreter::{Exception, Function, Result, Value};
 
 use super::execution::{Execution, NODE_COST};
 use super::failure::{Outcome, streams_exception};

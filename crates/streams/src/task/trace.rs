@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 
 use shore_base::Instant;
-use shore_java::Value;
+use shore_java_interpreter::Value;
 
 use super::Origin;
 use crate::topology::{Side, Window};

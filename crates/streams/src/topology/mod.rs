@@ -10,7 +10,7 @@ mod partitions;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use shore_java::Position;
+use shore_java_interpreter::Position;
 
 pub(crate) use self::operation::{Aggregation, BufferLimit, Lambda, Operation, StreamJoin, Suppression, TableJoin};
 pub use self::operation::{JoinKind, JoinWindows, Side, Windows};

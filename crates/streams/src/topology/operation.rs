@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_java::Function;
+use shore_java_interpreter::Function;
 
 use super::{NodeId, StoreId, TopicId};
 use crate::Serdes;

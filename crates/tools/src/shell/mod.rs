@@ -7,7 +7,7 @@
 //!
 //! The shell is a part of the page's world, with the text of its terminals. An entered line is an action,
 //! so terminals rewind and are shared like everything else. The page keeps only the line that is being edited
-//! (`crates/page/src/state/terminals.rs`). For `node consumer.ts`, the page runs that file in the sandbox, and reports
+//! (`crates/page-model/src/state/terminals.rs`). For `node consumer.ts`, the page runs that file in the sandbox, and reports
 //! its output as actions.
 
 mod arithmetic;

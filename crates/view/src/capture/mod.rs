@@ -6,7 +6,7 @@
 //! 2. It sends the deltas of [`ScreenUpdates`] when the page requests frames.
 //! 3. It passes the page's queries to [`queries::respond`].
 //!
-//! [`share`] captures the setup of a world as actions, with which another world can begin.
+//! [`share`] captures the set-up of a world as actions, with which another world can begin.
 
 mod applications;
 mod batch_state;

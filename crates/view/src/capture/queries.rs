@@ -186,7 +186,7 @@ pub fn share(recording: Option<Recording>, brokers: i32, script: String) -> Shar
 /// Looks at the actions, which include the lines of terminals, and at the requests of programs.
 fn has_password(recording: &Recording) -> bool {
     let is_in_action = |action: &Action| mentions_password(action.to_string().as_bytes());
-    recording.setup.script.iter().any(|line| is_in_action(&line.action))
+    recording.initial_state.script.iter().any(|line| is_in_action(&line.action))
         || recording.inputs().any(|input| match input {
             Input::Act(action) => is_in_action(action),
             Input::Reports(_, reports) => {

@@ -254,7 +254,7 @@ impl Refusals {
 }
 
 /// The actions that give another cluster the same ACLs and quotas.
-pub fn setup_actions(world: &World) -> Vec<Action> {
+pub fn set_up_actions(world: &World) -> Vec<Action> {
     let Some(broker) = world.newest_broker() else { return Vec::new() };
     let acls = broker.acls();
     let quotas = broker.quotas();

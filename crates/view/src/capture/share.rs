@@ -19,10 +19,10 @@ pub fn script(world: &World, observer: &Observer) -> String {
     let start = if racks.len() == 0 { Duration::ZERO } else { RESTART_TIME };
     let actions = content_actions(world, observer).into_iter();
     let configs = world.node_config_action().map(|action| ScriptLine { at: Duration::ZERO, action });
-    let setup = configs.into_iter().chain(racks).chain(actions.map(|action| ScriptLine { at: start, action }));
+    let set_up = configs.into_iter().chain(racks).chain(actions.map(|action| ScriptLine { at: start, action }));
     let faults_of = |(side, own)| fault_actions(own).into_iter().map(move |action| world.address_to(side, action));
     let faults = world.sides().flat_map(faults_of).map(|action| ScriptLine { at: start + FAULT_DELAY, action });
-    let script = format_script(&setup.chain(faults).collect::<Vec<_>>());
+    let script = format_script(&set_up.chain(faults).collect::<Vec<_>>());
     format!("# {} bytes\n{script}", script.len())
 }
 
@@ -52,7 +52,7 @@ fn own_actions(world: &World, observer: &Observer) -> Vec<Action> {
     let topics = screen.topics.iter().filter(|topic| !topic.internal).flat_map(|topic| topic_actions(topic));
     topics
         .chain(group_config_actions(world))
-        .chain(security::setup_actions(world))
+        .chain(security::set_up_actions(world))
         .chain(world.client_actions().into_iter().filter(|action| !is_mirror_maker(action)))
         .chain(world.connect_actions())
         .collect()

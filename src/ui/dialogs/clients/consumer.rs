@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use shore_base::Duration;
 use shore_lesson::Control;
-use shore_page::state::App;
+use shore_page_model::state::App;
 use shore_sim::{
     Action, Assignor, ClientSpec, CommitTime, ConsumerSpec, GroupAction, GroupProtocol, Isolation, OnError, Rate,
 };

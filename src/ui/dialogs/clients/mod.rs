@@ -6,7 +6,7 @@ mod producer;
 use std::rc::Rc;
 
 use shore_base::Duration;
-use shore_page::state::App;
+use shore_page_model::state::App;
 use shore_sim::{Action, ClientSpec, ConsumerSpec, ProducerSpec};
 use yew::prelude::*;
 

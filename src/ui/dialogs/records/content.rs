@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::record_tools::Encoding;
+use shore_page_model::state::record_tools::Encoding;
 use shore_registry::schema::split_schema_id;
 use shore_view::message::format::Format;
 use shore_view::message::{Conversion, Details, Query, SchemaChoice, SchemaFormat, SchemaType};

@@ -1,6 +1,6 @@
 //! The rows for the headers of a record.
 
-use shore_page::state::record_tools::HeaderDraft;
+use shore_page_model::state::record_tools::HeaderDraft;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use shore_page::state::record_tools::{Encoding, Formats, HeaderDraft, RecordSet, Resendable};
+use shore_page_model::state::record_tools::{Encoding, Formats, HeaderDraft, RecordSet, Resendable};
 use shore_sim::{Action, RecordLine, RecordSpec, RecordsAction};
 use shore_view::message::{Details, Query, SchemaChoice, Topic};
 use yew::prelude::*;

@@ -4,8 +4,8 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use shore_page::state::Msg;
-use shore_page::state::record_tools::{PartitionOffset, RecordChoice, RecordSet, Resendable};
+use shore_page_model::state::Msg;
+use shore_page_model::state::record_tools::{PartitionOffset, RecordChoice, RecordSet, Resendable};
 use shore_sim::{Action, ClockAction, RecordLine, RecordsAction};
 use shore_view::message::{Query, Record, RecordFilter, RecordPage, RecordQuery, SeekTarget};
 use shore_view::text;

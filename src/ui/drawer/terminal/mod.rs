@@ -4,7 +4,7 @@ mod prompt;
 
 use std::rc::Rc;
 
-use shore_page::state::{Msg, TerminalMsg, Terminals};
+use shore_page_model::state::{Msg, TerminalMsg, Terminals};
 use shore_sim::{Action, ClockAction, TerminalAction};
 use shore_tools::shell::{Line, LineKind, TerminalView};
 use yew::prelude::*;

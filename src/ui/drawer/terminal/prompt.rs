@@ -3,7 +3,7 @@
 
 use std::rc::Rc;
 
-use shore_page::state::{Menu, Msg, TerminalMsg};
+use shore_page_model::state::{Menu, Msg, TerminalMsg};
 use shore_sim::{Action, TerminalAction};
 use shore_tools::shell::TerminalView;
 use shore_view::message::Query;

@@ -1,7 +1,7 @@
 //! The list of the learner's changes.
 
 use shore_lesson::challenge::{Change, CrashedClient, Difference, Setting};
-use shore_page::protocol::{Command, Start};
+use shore_page_model::protocol::{Command, Start};
 use shore_view::message::encode;
 use yew::prelude::*;
 

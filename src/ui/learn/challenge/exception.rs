@@ -1,7 +1,7 @@
 //! The exception of the learner's program. It comes before the guarantees, because it is usually why they broke.
 
 use shore_lesson::challenge::RUNS;
-use shore_page::state::{ChallengeMsg, ChallengePane, ChallengeState, Msg, TestState};
+use shore_page_model::state::{ChallengeMsg, ChallengePane, ChallengeState, Msg, TestState};
 use shore_view::text;
 use yew::prelude::*;
 

@@ -13,7 +13,7 @@ use std::rc::Rc;
 use gloo::utils::document_element;
 use shore_lesson::Course;
 use shore_lesson::challenge::{MeasureText, RUNS};
-use shore_page::state::{ChallengeMsg, ChallengeState, Msg, Notes, TestState};
+use shore_page_model::state::{ChallengeMsg, ChallengeState, Msg, Notes, TestState};
 use shore_view::text;
 use yew::prelude::*;
 

@@ -1,7 +1,7 @@
 //! The parts of a challenge that only a narrow screen shows, where one pane is visible at a time.
 
-use shore_page::state::summary::topics::record_count;
-use shore_page::state::{App, ChallengeMsg, ChallengePane, Msg};
+use shore_page_model::state::summary::topics::record_count;
+use shore_page_model::state::{App, ChallengeMsg, ChallengePane, Msg};
 use shore_view::message::Screen;
 use shore_view::text;
 use yew::prelude::*;

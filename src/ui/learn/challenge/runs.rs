@@ -4,8 +4,8 @@ use std::rc::Rc;
 
 use gloo::utils::document_element;
 use shore_lesson::challenge::{ProgramLineKind, RUNS, RunReport, RunStep, StepKind};
-use shore_page::protocol::{Command, ToWorker};
-use shore_page::state::{ChallengeMsg, ChallengeState, Msg, TestState};
+use shore_page_model::protocol::{Command, ToWorker};
+use shore_page_model::state::{ChallengeMsg, ChallengeState, Msg, TestState};
 use shore_view::message::Screen;
 use shore_view::text;
 use yew::prelude::*;

@@ -2,7 +2,7 @@
 
 use shore_lesson::Course;
 use shore_lesson::challenge::{Change, MeasureText, RUNS};
-use shore_page::state::{ChallengeState, TestState};
+use shore_page_model::state::{ChallengeState, TestState};
 use yew::prelude::*;
 
 use super::{changes, with_unit};

@@ -1,8 +1,8 @@
 //! The outside system of a challenge on the stage, and the output of a program in a replay.
 
 use shore_lesson::challenge::{ProgramLine, ProgramLineKind};
-use shore_page::protocol::Start;
-use shore_page::state::App;
+use shore_page_model::protocol::Start;
+use shore_page_model::state::App;
 use shore_view::text;
 use yew::prelude::*;
 

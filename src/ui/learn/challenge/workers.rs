@@ -4,8 +4,8 @@ use std::rc::Rc;
 
 use gloo::utils::window;
 use shore_lesson::challenge::{ChallengeText, RUNS, RunReport, SourceFile};
-use shore_page::protocol::{FromWorker, STORE, Solution, Start, TestUpdate};
-use shore_page::state::{Msg, WorkerState};
+use shore_page_model::protocol::{FromWorker, STORE, Solution, Start, TestUpdate};
+use shore_page_model::state::{Msg, WorkerState};
 use wasm_bindgen::prelude::*;
 use yew::prelude::*;
 

@@ -3,10 +3,10 @@
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_page::state::Selection;
-use shore_page::state::layout::columns::Detail;
-use shore_page::state::summary::replica::describe;
-use shore_page::state::summary::zones::Site;
+use shore_page_model::state::Selection;
+use shore_page_model::state::layout::columns::Detail;
+use shore_page_model::state::summary::replica::describe;
+use shore_page_model::state::summary::zones::Site;
 use shore_sim::{Action, AdminAction};
 use shore_view::message::{Node, NodeState, Partition, Screen};
 use shore_view::text;

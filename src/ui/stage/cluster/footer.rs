@@ -1,7 +1,7 @@
 //! The last rows of the matrix: high watermarks and consumer lag.
 
-use shore_page::state::Selection;
-use shore_page::state::layout::columns::Detail;
+use shore_page_model::state::Selection;
+use shore_page_model::state::layout::columns::Detail;
 use shore_view::message::{AssignedPartition, Group};
 use shore_view::text;
 use yew::prelude::*;

@@ -3,9 +3,9 @@
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_page::state::Selection;
-use shore_page::state::layout::columns::Detail;
-use shore_page::state::summary::replica::{health, replication};
+use shore_page_model::state::Selection;
+use shore_page_model::state::layout::columns::Detail;
+use shore_page_model::state::summary::replica::{health, replication};
 use shore_view::message::{NodeState, Partition, Screen, Topic};
 use shore_view::text;
 use yew::prelude::*;

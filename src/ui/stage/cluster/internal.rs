@@ -2,8 +2,8 @@
 
 use std::rc::Rc;
 
-use shore_page::state::summary::topics::listed_partitions;
-use shore_page::state::{Msg, Selection};
+use shore_page_model::state::summary::topics::listed_partitions;
+use shore_page_model::state::{Msg, Selection};
 use shore_view::message::Topic;
 use shore_view::text;
 use yew::prelude::*;

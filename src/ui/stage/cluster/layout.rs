@@ -2,9 +2,9 @@
 
 use std::rc::Rc;
 
-use shore_page::state::Selection;
-use shore_page::state::layout::columns::{self, Columns, Demand, Detail, Priority};
-use shore_page::state::layout::tape::{self, Tape};
+use shore_page_model::state::Selection;
+use shore_page_model::state::layout::columns::{self, Columns, Demand, Detail, Priority};
+use shore_page_model::state::layout::tape::{self, Tape};
 use shore_view::message::{Group, Partition, Topic};
 
 use super::ClusterProps;

@@ -11,8 +11,8 @@ mod records;
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_page::state::summary::zones;
-use shore_page::state::{Selection, Tapes};
+use shore_page_model::state::summary::zones;
+use shore_page_model::state::{Selection, Tapes};
 use shore_sim::{Action, RestartAction};
 use shore_view::message::{Outage, Screen};
 use yew::prelude::*;

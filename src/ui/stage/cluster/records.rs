@@ -2,10 +2,10 @@
 
 use std::rc::Rc;
 
-use shore_page::state::layout::overview;
-use shore_page::state::summary::replica::health;
-use shore_page::state::summary::topics::record_count;
-use shore_page::state::{Guide, Selection};
+use shore_page_model::state::layout::overview;
+use shore_page_model::state::summary::replica::health;
+use shore_page_model::state::summary::topics::record_count;
+use shore_page_model::state::{Guide, Selection};
 use shore_view::message::{Node, Partition, Screen, TapeCell, Topic};
 use shore_view::text;
 use yew::prelude::*;

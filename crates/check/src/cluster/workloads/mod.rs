@@ -17,7 +17,7 @@ use shore_sim::{Action, AdminAction, ClientAction, ConsumerSpec, Generator, Link
 use shore_wire::compress::Codec;
 use std::collections::BTreeMap;
 
-use super::setup::SINGLE_NODE;
+use super::blueprint::SINGLE_NODE;
 use versions::ClientKind;
 
 /// The name of the cluster's admin client, which sends the requests of [`Action::Admin`].

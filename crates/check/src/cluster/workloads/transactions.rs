@@ -8,7 +8,7 @@ use shore_sim::{
 };
 
 use super::Plan;
-use crate::cluster::setup::SINGLE_NODE;
+use crate::cluster::blueprint::SINGLE_NODE;
 use crate::supervisor::TransactionalClient;
 
 const SOURCE: &str = "source";
