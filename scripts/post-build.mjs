@@ -13,7 +13,7 @@ import {
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { buildEditor, buildPython, importTool } from '../code/build.mjs';
+import { buildEditor, buildPython, importTool } from '../editor/build.mjs';
 import { shrinkWasm } from './shrink-wasm.mjs';
 import { canSplit, extendBindings, splitCore } from './split-core.mjs';
 import { sitemap, staticPages } from './static-pages.mjs';
@@ -93,7 +93,7 @@ function bundle(entry, options) {
   return build({
     entryPoints: [source(`www/${entry}`)],
     outdir: assets,
-    nodePaths: [source('code/node_modules')],
+    nodePaths: [source('editor/node_modules')],
     bundle: true,
     minify: isRelease,
     logLevel: 'warning',

@@ -2,7 +2,7 @@
 // markup follows src/ui/learn, so that nothing moves when the UI takes its place.
 import { basename } from 'node:path';
 
-import { importTool } from '../code/build.mjs';
+import { importTool } from '../editor/build.mjs';
 
 const { marked } = await importTool('marked');
 

@@ -10,7 +10,7 @@ let applications = [];
 let current;
 const topologyPane = Object.assign(document.createElement('div'), { className: 'topology-pane', tabIndex: 0 });
 const load = async () => {
-  bundle = await import(assetUrl('code/pane.js'));
+  bundle = await import(assetUrl('editor/pane.js'));
   bundle.setCluster(cluster);
   current = bundle.paneOf(...lesson);
   current.setApplications(applications);
@@ -60,7 +60,7 @@ export const editorPane = {
   },
   /** Returns a function that stops the test. */
   startTest(challenge, file, numbers, onUpdate) {
-    const started = import(assetUrl('code/pane.js')).then(
+    const started = import(assetUrl('editor/pane.js')).then(
       (loaded) => loaded.startTest(challenge, file, [...numbers], onUpdate),
       () => onUpdate('its code could not be loaded; check the connection'),
     );

@@ -13,7 +13,7 @@ import { awaitRest } from './rest.js';
 import * as urls from './urls.js';
 import { startWorker } from './workers.js';
 
-// For the UI in src/ui, and for the editor in code/.
+// For the UI in src/ui, and for the editor in editor/.
 Object.assign(globalThis, {
   assetUrl,
   awaitRest,

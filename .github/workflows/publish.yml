@@ -23,11 +23,11 @@ jobs:
       - name: Check that the tag matches the packages' versions
         if: github.ref_type == 'tag'
         run: |
-          test "$GITHUB_REF_NAME" = "v$(node -p "require('./js/package.json').version")"
+          test "$GITHUB_REF_NAME" = "v$(node -p "require('./packages/npm/package.json').version")"
           test "$GITHUB_REF_NAME" = "v$(cargo pkgid -p shore-server | sed 's/.*@//')"
       - name: Build and test the page and the npm package
         run: cargo xtask test --long --strict release
-      - run: npm pack --pack-destination target ./js
+      - run: npm pack --pack-destination target ./packages/npm
       - uses: actions/upload-artifact@v7
         with:
           name: npm
@@ -67,14 +67,14 @@ jobs:
       - uses: PyO3/maturin-action@v1
         with:
           args: --locked --release --out wheels
-          working-directory: python
+          working-directory: packages/python
           manylinux: "2_28"
           docker-options: -e SHORE_EMBED_PAGE
       - name: Try the wheel, and pack its binary
         run: |
-          pip install --no-index --find-links python/wheels kafka-shore
+          pip install --no-index --find-links packages/python/wheels kafka-shore
           python -c "import kafka_shore; kafka_shore.Cluster(ui=True).close()"
-          python -m zipfile --extract python/wheels/*.whl unpacked
+          python -m zipfile --extract packages/python/wheels/*.whl unpacked
           cp LICENSE unpacked/*.data/scripts
           chmod +x unpacked/*.data/scripts/shore*
           tar -czf shore-${{ matrix.name }}.tar.gz -C unpacked/*.data/scripts .
@@ -85,7 +85,7 @@ jobs:
       - uses: actions/upload-artifact@v7
         with:
           name: wheel-${{ matrix.name }}
-          path: python/wheels
+          path: packages/python/wheels
 
   # One jar has the binaries of all platforms, so that a team needs one dependency.
   jar:
@@ -111,7 +111,7 @@ jobs:
             mkdir -p "$folder"
             tar -xzf "$archive" -C "$folder" --exclude LICENSE
           done
-      - run: mvn --batch-mode --file java/pom.xml package
+      - run: mvn --batch-mode --file packages/java/pom.xml package
       - uses: actions/upload-artifact@v7
         with:
           name: jar

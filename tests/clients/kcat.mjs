@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { HOSTS, serve } from '../../js/test/serve.mjs';
+import { HOSTS, serve } from '../../packages/npm/test/serve.mjs';
 
 /** Output that differs between any two runs or clusters, and what replaces it. */
 const PLACEHOLDERS = [

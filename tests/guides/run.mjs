@@ -18,7 +18,7 @@ const WITH_SHORE = { PATH: `${dirname(SHORE)}${delimiter}${process.env.PATH}` };
 
 /** The document of each language, and a function that runs its project and returns a summary. */
 const GUIDES = {
-  python: ['python/README.md', runPython],
+  python: ['packages/python/README.md', runPython],
   javascript: ['docs/guides/javascript.md', runJavaScript],
   java: ['docs/guides/java.md', runJava],
   go: ['docs/guides/go.md', runGo],
@@ -29,14 +29,14 @@ function runPython(project) {
   const call = (directory, line) => run(directory, join(programs, 'python'), ['-m', ...line.split(' ')], { SHORE: '' });
   const wheels = process.env.SHORE_WHEELS ?? join(TARGET, 'wheels');
   run(project, join(programs, 'pip'), ['install', '--force-reinstall', '--no-index', '-f', wheels, 'kafka-shore']);
-  for (const check of ['ruff format --check .', 'ruff check .', 'mypy kafka_shore']) call(join(ROOT, 'python'), check);
-  const outputs = [project, join(ROOT, 'python/tests')].map((directory) => call(directory, 'pytest --quiet'));
+  for (const check of ['ruff format --check .', 'ruff check .', 'mypy kafka_shore']) call(join(ROOT, 'packages/python'), check);
+  const outputs = [project, join(ROOT, 'packages/python/tests')].map((directory) => call(directory, 'pytest --quiet'));
   return outputs.map((output) => output.match(/\d+ passed/)).join(', ');
 }
 
 function runJavaScript(project) {
   const installed = install('javascript', NODE_ADDON);
-  const tarball = run(installed, 'npm', ['pack', '--silent', join(ROOT, 'js')]).trim();
+  const tarball = run(installed, 'npm', ['pack', '--silent', join(ROOT, 'packages/npm')]).trim();
   run(installed, 'npm', ['install', '--no-save', '--no-audit', '--ignore-scripts', `./${tarball}`]);
   symlinkSync(join(installed, 'node_modules'), join(project, 'node_modules'));
   return run(project, 'node', ['--test', '--test-reporter=tap']).match(/^# (pass [1-9]\d*)/m)[1];

@@ -58,7 +58,7 @@ function compileExamples() {
     .join('')
     .match(/(?<=^## Topology .*\n```java\n)[^`]*/gm);
   const files = { 'Main.java': 'class Main { public static void main(String[] args) {} }' };
-  for (const [index, source] of [...filesIn('code/samples', '.java'), ...topologies].entries())
+  for (const [index, source] of [...filesIn('editor/samples', '.java'), ...topologies].entries())
     files[`Example${index}.java`] = fillTemplate(`Example${index}`, source, '');
   runJava(files, 'Main');
 }

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { SHORE, startShore, TARGET } from '../oracle/brokers.mjs';
 import { killGroup } from '../programs.mjs';
 
-const SOURCE = readFileSync(new URL('../../code/samples/wordcount.java', import.meta.url), 'utf8');
+const SOURCE = readFileSync(new URL('../../editor/samples/wordcount.java', import.meta.url), 'utf8');
 /** Kafka Streams does not leave its group, so its successor waits for the session timeout. */
 const CONFIGS = ['session.timeout.ms=6000', 'heartbeat.interval.ms=1000'];
 const TIMEOUT_MS = 300_000;

@@ -7,7 +7,7 @@ import { PAGE_FOLDER } from './fixtures.mjs';
 import { until } from './page.mjs';
 import { serve } from './server.mjs';
 
-const PACKAGE = fileURLToPath(new URL('../../js', import.meta.url));
+const PACKAGE = fileURLToPath(new URL('../../packages/npm', import.meta.url));
 
 const readTexts = (tab, selector) =>
   // biome-ignore lint/performance/useDomNodeTextContent: only visible text counts.
@@ -83,7 +83,7 @@ for (const [name, start] of Object.entries({ Firefox: startFirefox, WebKit: star
     await waitForText(tab, '.outputs p', hasJspi ? /^\d \d+ b'/ : /Python needs a browser with JSPI/);
   });
 
-  test(`${name}: the sample of js/guides/browsers.md runs`, async ({ open }, testInfo) => {
+  test(`${name}: the sample of packages/npm/guides/browsers.md runs`, async ({ open }, testInfo) => {
     const [, sample] = /```html\n(.*?)```/s.exec(readFileSync(`${PACKAGE}/guides/browsers.md`, 'utf8'));
     cpSync(`${PACKAGE}/dist`, testInfo.outputPath('node_modules/kafka-shore/dist'), { recursive: true });
     writeFileSync(testInfo.outputPath('index.html'), sample.replace('</script>', "document.body.append('done');$&"));

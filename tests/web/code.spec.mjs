@@ -89,7 +89,7 @@ test('a missing URL and a missing partition get a hint', { tag: '@long' }, async
 
 test('the editor is loaded when it is opened, and keeps its programs', { tag: '@long' }, async ({ page }) => {
   const loaded = [];
-  page.on('request', (request) => request.url().includes('/code/') && loaded.push(request.url()));
+  page.on('request', (request) => request.url().includes('/editor/') && loaded.push(request.url()));
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   assert.deepEqual(loaded, []);
@@ -401,7 +401,7 @@ test('a program reaches nothing but the cluster', async ({ page, context, baseUR
   assert.equal(connections, 0);
 
   // Outside of a sandbox, the frame starts no worker. Its listener would be called before the one of this test.
-  const direct = await open(context, await page.evaluate(() => assetUrl('code/sandbox.html')));
+  const direct = await open(context, await page.evaluate(() => assetUrl('editor/sandbox.html')));
   const workers = await direct.evaluate(async () => {
     let workers = 0;
     globalThis.Worker = class {

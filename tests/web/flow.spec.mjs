@@ -22,7 +22,7 @@ import {
   waitForDialogError,
 } from './page.mjs';
 
-const SOURCE = readFileSync(new URL('../../code/samples/wordcount.java', import.meta.url), 'utf8');
+const SOURCE = readFileSync(new URL('../../editor/samples/wordcount.java', import.meta.url), 'utf8');
 const WORD_COUNT = sharedRoute(1, [
   'create-topic name=lines partitions=2',
   `@1s add-streams-app name=words-1 application-id=words source=${JSON.stringify(SOURCE)}`,
@@ -116,7 +116,7 @@ test('pasted code gets a file of its language, and a reload changes no totals', 
   await takePicture(page, 'pasted-java');
   await button(dialog(page), 'Open a consumer in kafkajs').click();
   await page.getByLabel('Code of consumer-2.ts').waitFor();
-  await paste(readFileSync(new URL('../../code/samples/sales.java', import.meta.url), 'utf8'));
+  await paste(readFileSync(new URL('../../editor/samples/sales.java', import.meta.url), 'utf8'));
   await page.getByLabel('Code of topology.java').waitFor();
   await button(page, 'Run').click();
   await showTab(page, 'Records');

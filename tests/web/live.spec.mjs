@@ -7,7 +7,7 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { HOSTS, startHost } from '../../js/test/serve.mjs';
+import { HOSTS, startHost } from '../../packages/npm/test/serve.mjs';
 import { install, JAVA, NODE, PYTHON, SPRING, startClient, startService } from '../clients/toolchains.mjs';
 import { freePort } from '../oracle/brokers.mjs';
 import { assertAccessible } from './appearance.mjs';
@@ -190,7 +190,7 @@ test(
 
 test('a test shows its cluster, without markers and compacted records in the lag', LONG, async ({ page }) => {
   process.env.SHORE_PAGE = PAGE_FOLDER;
-  const { KafkaShore } = await import('../../js/dist/node.js');
+  const { KafkaShore } = await import('../../packages/npm/dist/node.js');
   const shore = await KafkaShore.create({ config: { 'log.cleaner.backoff.ms': 100 } });
   try {
     const configs = { 'cleanup.policy': 'compact', 'segment.ms': '100', 'min.cleanable.dirty.ratio': '0' };
@@ -269,8 +269,8 @@ test('the first screen shows what a Spring service does, and where it is stuck',
 });
 
 test('one command opens a failed run of explore', LONG, async ({ page }) => {
-  const { explore } = await import('../../js/dist/node.js');
-  const { default: example } = await import('../../examples/retry-duplicates.mjs');
+  const { explore } = await import('../../packages/npm/dist/node.js');
+  const { default: example } = await import('../../packages/npm/examples/retry-duplicates.mjs');
   const error = await explore({ timeout: 60_000 }, (shore) => example(shore, { isFixed: false })).catch((it) => it);
   const [node, cli] = HOSTS.npx.program;
   const words = error.message.split('npx kafka-shore ').at(-1).split(' ');

@@ -19,8 +19,8 @@ import {
 const inRepository = (path) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 
 test('a failed run of explore opens on the page', { tag: '@long' }, async ({ page }) => {
-  const { explore } = await import('../../js/dist/node.js');
-  const { default: example } = await import('../../examples/retry-duplicates.mjs');
+  const { explore } = await import('../../packages/npm/dist/node.js');
+  const { default: example } = await import('../../packages/npm/examples/retry-duplicates.mjs');
   const error = await explore({ timeout: 60_000 }, (shore) => example(shore, { isFixed: false })).catch(
     (error) => error,
   );
@@ -34,7 +34,7 @@ test('a failed run of explore opens on the page', { tag: '@long' }, async ({ pag
 });
 
 test('a failed run of explore with a login opens on the page', { tag: '@long' }, async ({ page }) => {
-  const { explore } = await import('../../js/dist/node.js');
+  const { explore } = await import('../../packages/npm/dist/node.js');
   const security = { users: { alice: 'hunter2' }, acls: true, superUsers: ['alice'] };
   const error = await explore({ security }, async (shore) => {
     await shore.createTopic('orders');
@@ -59,16 +59,16 @@ async function openRun(page, file) {
 }
 
 test('the npm package and the page open the same cluster', async ({ page, context, baseURL }) => {
-  // Only this test needs the packages of js/.
-  const { bundleForPage } = await import('../../js/packaging/bundle.mjs');
+  // Only this test needs the packages of packages/npm/.
+  const { bundleForPage } = await import('../../packages/npm/packaging/bundle.mjs');
   const directory = mkdtempSync(join(tmpdir(), 'shore-package-'));
   const program = join(directory, 'program.js');
   await bundleForPage(inRepository('tests/web/package-program.js'), program, {
-    'kafka-shore': inRepository('js/dist/browser.js'),
+    'kafka-shore': inRepository('packages/npm/dist/browser.js'),
   });
   await context.route('**/npm/*', (route) => {
     const html = '<!doctype html><link rel="icon" href="data:," /><script type="module" src="program.js"></script>';
-    const files = { 'program.js': program, 'kafka-shore.wasm': inRepository('js/dist/kafka-shore.wasm') };
+    const files = { 'program.js': program, 'kafka-shore.wasm': inRepository('packages/npm/dist/kafka-shore.wasm') };
     const path = files[basename(route.request().url())];
     return route.fulfill(path ? { path } : { contentType: 'text/html', body: html });
   });

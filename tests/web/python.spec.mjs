@@ -1,4 +1,4 @@
-// Python in the editor and in challenges. code/test compares the adapters with the real libraries.
+// Python in the editor and in challenges. editor/test compares the adapters with the real libraries.
 import assert from 'node:assert/strict';
 import { assertAccessible } from './appearance.mjs';
 import { add, editor, entries, openCode, output, pane, press, run, waitForOutput, write } from './editor.mjs';

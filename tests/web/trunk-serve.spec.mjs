@@ -11,7 +11,7 @@ import { showEditor, until, waitForNewRecords } from './page.mjs';
 
 const BUILD_TIMEOUT = 900_000;
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-const NEW_FILE = join(ROOT, 'code/samples/written-by-a-test.ts');
+const NEW_FILE = join(ROOT, 'editor/samples/written-by-a-test.ts');
 
 test('trunk serve shows the page, and builds it once after a change', async ({ page }) => {
   test.setTimeout(2 * BUILD_TIMEOUT);
@@ -32,7 +32,7 @@ test('trunk serve shows the page, and builds it once after a change', async ({ p
     await waitForNewRecords(page);
 
     const reloaded = page.waitForEvent('load', { timeout: BUILD_TIMEOUT });
-    const urls = () => page.evaluate(() => ({ editor: assetUrl('code/pane.js'), core: assetUrl('worker_bg.wasm') }));
+    const urls = () => page.evaluate(() => ({ editor: assetUrl('editor/pane.js'), core: assetUrl('worker_bg.wasm') }));
     const before = await urls();
     writeFileSync(NEW_FILE, '// a new sample');
     await reloaded;

@@ -182,13 +182,13 @@ fn streams(options: &Options) -> Outcome<String> {
 
 fn simulator(options: &Options) -> Outcome<String> {
     package::build(Profile::Release)?;
-    Run::line("node js/test/bench-simulator.mjs").args(&options.rounds).stdout()
+    Run::line("node packages/npm/test/bench-simulator.mjs").args(&options.rounds).stdout()
 }
 
 fn clients(options: &Options) -> Outcome<String> {
     package::build(Profile::Release)?;
     Run::line("cargo build --locked --release -p shore-server").go()?;
-    Run::line("node js/test/bench-clients.mjs").args(&options.rounds).stdout()
+    Run::line("node packages/npm/test/bench-clients.mjs").args(&options.rounds).stdout()
 }
 
 /// Runs a benchmark of `bench/wasm` natively and in Node.
@@ -215,7 +215,7 @@ fn page(options: &Options) -> Outcome<String> {
     Run::line("node tests/web/bench-page.mjs dist").args(&options.rounds).stdout()
 }
 
-/// Builds the WebAssembly like `js/scripts/build.mjs` does for the npm package, but keeps function names for profilers.
+/// Builds the WebAssembly like `packages/npm/scripts/build.mjs` does for the npm package, but keeps function names for profilers.
 fn build_wasm(target: &str, directory: &str) -> Outcome {
     setup::wasm_target()?;
     setup::wasm_bindgen()?;

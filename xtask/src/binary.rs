@@ -44,7 +44,7 @@ pub fn build_wheel(profile: Profile) -> Outcome<PathBuf> {
     let _ = fs::remove_dir_all(&folder);
     let release = (profile == Profile::Release).then_some("--release");
     let build = maturin.args(["build", "--locked"]).args(release).args(["--out".as_ref(), folder.as_os_str()]);
-    build.within("python").env(EMBEDDED_PAGE, page::output_directory(profile)).show()?;
+    build.within("packages/python").env(EMBEDDED_PAGE, page::output_directory(profile)).show()?;
     Ok(folder)
 }
 

@@ -16,7 +16,7 @@ struct Document {
 const DOCUMENTS: &[Document] = &[
     Document { path: "crates/wire/src/fields/schemas.txt", generator: "scripts/message-schemas.mjs" },
     Document { path: "docs/actions.md", generator: "examples/actions" },
-    Document { path: "js/src/generated/actions.ts", generator: "examples/actions typescript" },
+    Document { path: "packages/npm/src/generated/actions.ts", generator: "examples/actions typescript" },
     Document { path: "docs/apis.md", generator: "examples/apis" },
     Document { path: "docs/configs.md", generator: "examples/configs" },
     Document { path: "docs/lesson-facts.md", generator: "examples/lesson-facts" },

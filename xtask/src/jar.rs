@@ -1,4 +1,4 @@
-//! `cargo xtask jar`: the Java package of java/, with the program `shore` for this platform.
+//! `cargo xtask jar`: the Java package of packages/java/, with the program `shore` for this platform.
 
 use std::env::consts::{ARCH, EXE_SUFFIX, OS};
 use std::fs;
@@ -8,7 +8,7 @@ use crate::runner::{Outcome, Run, target_directory};
 use crate::{binary, native, setup};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
-/// java/pom.xml compiles with the libraries of Spring Boot 3.5, and the same classes must work with these.
+/// packages/java/pom.xml compiles with the libraries of Spring Boot 3.5, and the same classes must work with these.
 const NEWEST_SPRING_BOOT: &str = "4.2.1";
 
 pub fn run(_: &[String]) -> Outcome {
@@ -42,7 +42,7 @@ fn build(program: &Path, folder: &Path) -> Outcome<PathBuf> {
 
 fn maven(folder: &Path) -> Run {
     let program = if cfg!(windows) { "mvn.cmd" } else { "mvn" };
-    Run::new(program).args(["--batch-mode", &format!("-Dshore.directory={}", folder.display())]).within("java")
+    Run::new(program).args(["--batch-mode", &format!("-Dshore.directory={}", folder.display())]).within("packages/java")
 }
 
 /// The name under which ShoreBinary.java looks for the program.
@@ -89,7 +89,7 @@ mod tests {
     #[test]
     fn the_package_and_its_guide_have_the_version_of_the_program() {
         let version = format!("<artifactId>kafka-shore</artifactId>\n  <version>{VERSION}</version>");
-        assert!(include_str!("../../java/pom.xml").contains(&version));
+        assert!(include_str!("../../packages/java/pom.xml").contains(&version));
         assert!(include_str!("../../docs/guides/java.md").contains(&version));
     }
 }

@@ -76,7 +76,7 @@ fn run_trunk_build(profile: Profile, is_hosted: bool) -> Outcome {
     // Trunk's hook would install these packages only after the compilation.
     thread::scope(|scope| {
         let packages = scope.spawn(|| {
-            setup::npm_packages("code")?;
+            setup::npm_packages("editor")?;
             if profile == Profile::Release { setup::npm_packages("xtask/binaryen") } else { Ok(()) }
         });
         compile(profile)?;

@@ -95,10 +95,10 @@ pub const CHECKS: &[Part] = &[
         needs: &[setup::node, setup::wasm_target, setup::wasm_bindgen],
         run: || {
             build_dev_package()?;
-            setup::npm_packages("code")?;
+            setup::npm_packages("editor")?;
             // The editor's bundler does not check types.
-            Run::line("node code/node_modules/typescript/bin/tsc --project code").go()?;
-            Run::line("node js/packaging/run.mjs").go()
+            Run::line("node editor/node_modules/typescript/bin/tsc --project editor").go()?;
+            Run::line("node packages/npm/packaging/run.mjs").go()
         },
     },
     Part {
@@ -147,11 +147,11 @@ pub const LONG_RUN: &[Part] = &[
     },
     Part {
         name: "examples",
-        about: "The fixed services of examples/ pass 1,000 runs of `explore` each",
+        about: "The fixed services of packages/npm/examples/ pass 1,000 runs of `explore` each",
         needs: &[setup::node, setup::wasm_target, setup::wasm_bindgen],
         run: || {
             package::build(Profile::Release)?;
-            Run::line("node js/test/run.mjs examples").env("SHORE_FIXED_RUNS", "1000").go()
+            Run::line("node packages/npm/test/run.mjs examples").env("SHORE_FIXED_RUNS", "1000").go()
         },
     },
     Part {
@@ -371,18 +371,18 @@ fn build_dev_package() -> Outcome {
 }
 
 fn test_package() -> Outcome {
-    native::script("js/test/run.mjs")?.go()?;
-    setup::npm_packages("code")?;
-    Run::line("node --test code/test/pasted.test.mjs").go()?;
-    Run::line("node code/test/challenges.mjs").go()
+    native::script("packages/npm/test/run.mjs")?.go()?;
+    setup::npm_packages("editor")?;
+    Run::line("node --test editor/test/pasted.test.mjs").go()?;
+    Run::line("node editor/test/challenges.mjs").go()
 }
 
-/// Runs a script of code/test that needs Chromium.
+/// Runs a script of editor/test that needs Chromium.
 fn test_editor(script: &str) -> Outcome {
     package::build(Profile::Release)?;
-    setup::npm_packages("code")?;
+    setup::npm_packages("editor")?;
     setup::npm_packages("tests/web")?;
-    Run::line(&format!("node code/test/{script}")).go()
+    Run::line(&format!("node editor/test/{script}")).go()
 }
 
 const PLAYWRIGHT: &str = "tests/web/node_modules/@playwright/test/cli.js test --config tests/web";
@@ -400,7 +400,7 @@ fn release() -> Outcome {
     page::build_release(&[])?;
     playwright(Profile::Release, "--project gate --project long")?;
     test_package()?;
-    Run::line("node js/packaging/run.mjs --all").go()
+    Run::line("node packages/npm/packaging/run.mjs --all").go()
 }
 
 /// `browser` and `store` run in Chromium, the others in Node.

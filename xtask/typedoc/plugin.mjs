@@ -116,7 +116,7 @@ function adaptContents(page, router, logger) {
     .replaceAll(`href="${LOCAL_PAGE}`, `href="${router.baseRelativeUrl(page.model, '../')}`)
     .replace(/<a href="unlinked:.*?>(.*?)<\/a>/gs, '$1')
     .replace(/(<a href="([\w-]+\.html)[^>]*>)[\w/-]+\.md<\/a>/g, replaceFileName)
-    // No relative link from js/ to docs/ works both in the repository and in the package, so guides name the path.
+    // No relative link from packages/npm/ to docs/ works both in the repository and in the package, so guides name the path.
     .replace(/<code>(docs\/[\w/-]+\.md)<\/code>/g, linkByTitle)
     .replace('<h1>Module ', '<h1>')
     .replace(/<p>Generated .*?do not edit\.<\/p>/, '');
@@ -147,7 +147,7 @@ function checkOwnAnchors({ contents, model }, logger) {
 }
 
 function checkContents(logger) {
-  for (const folder of ['js/guides', 'docs/start']) {
+  for (const folder of ['packages/npm/guides', 'docs/start']) {
     for (const name of readdirSync(ROOT + folder)) {
       if (!DOCUMENTS.includes(`${ROOT}${folder}/${name}`)) logger.error(`add ${folder}/${name} to docs/README.md`);
     }

@@ -8,7 +8,7 @@ export default {
   projectDocuments: DOCUMENTS,
   plugin: [plugin],
 
-  entryPoints: ['../../js/src/entry/api.ts'],
+  entryPoints: ['../../packages/npm/src/entry/api.ts'],
   alwaysCreateEntryPointModule: true,
   // The public types do not use the generated bindings, so the site needs no wasm build. The package's build checks types.
   skipErrorChecking: true,

@@ -66,7 +66,7 @@ pub struct Header {
     pub brokers: u32,
     /// What the stage shows until the learner asks for all controls.
     pub controls: Vec<Control>,
-    /// The files of `code/samples` that the editor opens.
+    /// The files of `editor/samples` that the editor opens.
     pub samples: Vec<String>,
     /// What people search for when they have the problem that the lesson explains, such as `data loss`.
     pub symptoms: String,

@@ -30,7 +30,7 @@ use crate::values::{from_js, to_js};
 
 #[wasm_bindgen]
 extern "C" {
-    /// Declared and documented in `js/src/imports.ts`.
+    /// Declared and documented in `packages/npm/src/imports.ts`.
     #[wasm_bindgen(typescript_type = "import('../imports.js').ClusterCallbacks")]
     pub type ClusterCallbacks;
 

@@ -1,4 +1,4 @@
-//! Parses the command line of `npx kafka-shore` for `js/src/cli.ts`.
+//! Parses the command line of `npx kafka-shore` for `packages/npm/src/cli.ts`.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;

@@ -1,4 +1,4 @@
-//! Decodes records by their schema ids, for `js/src/decode.ts`.
+//! Decodes records by their schema ids, for `packages/npm/src/decode.ts`.
 
 use shore_registry::Decoder;
 use wasm_bindgen::prelude::*;

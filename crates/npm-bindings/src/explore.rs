@@ -1,4 +1,4 @@
-//! The parts of `explore` that are in the core. `js/src/explore` has the rest.
+//! The parts of `explore` that are in the core. `packages/npm/src/explore` has the rest.
 
 use serde::Serialize;
 use shore_fault_search::search;

@@ -1,4 +1,4 @@
-//! The wasm core of the npm package: clusters and their stores, driven by the TypeScript in `js/src`.
+//! The wasm core of the npm package: clusters and their stores, driven by the TypeScript in `packages/npm/src`.
 
 mod clients;
 mod cluster;

@@ -1,4 +1,4 @@
-//! Advice, and the page of a running cluster. `js/src/page-server.ts` serves the files of that page.
+//! Advice, and the page of a running cluster. `packages/npm/src/page-server.ts` serves the files of that page.
 
 use serde::{Deserialize, Serialize};
 use shore_live::files::{FILE_HEADERS, PageFile, adapt_html};

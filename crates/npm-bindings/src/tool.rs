@@ -1,4 +1,4 @@
-//! Kafka's tools for `npx kafka-shore`. `js/src/tool.ts` connects them to sockets and streams.
+//! Kafka's tools for `npx kafka-shore`. `packages/npm/src/tool.ts` connects them to sockets and streams.
 
 use std::collections::BTreeMap;
 

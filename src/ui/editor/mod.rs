@@ -1,4 +1,4 @@
-//! The container of the editor. Its content is in `code/`, and `www/code_loader.js` loads it on first use.
+//! The container of the editor. Its content is in `editor/`, and `www/code_loader.js` loads it on first use.
 
 pub mod topology;
 
@@ -105,7 +105,7 @@ enum CodeOwner {
     Challenge(AttrValue, Rc<ChallengeText>),
 }
 
-/// An event from the editor. `code/src/page-events.ts` has the same variants.
+/// An event from the editor. `editor/src/page-events.ts` has the same variants.
 #[derive(Deserialize)]
 enum CodeEvent {
     Started,

@@ -37,7 +37,7 @@ extern "C" {
     fn mark_lines(selected: Option<u32>, error: Option<u32>);
 }
 
-/// `ApplicationState` in `code/src/topology.ts`.
+/// `ApplicationState` in `editor/src/topology.ts`.
 #[derive(PartialEq, Serialize)]
 struct ApplicationState {
     id: Rc<str>,

@@ -89,7 +89,7 @@ pub fn set_test(name: &str, file: &str, mut test: SavedTest) {
 /// Moves everything that is stored under the former name of a lesson to its current name.
 pub fn migrate_renamed_lessons() {
     for (former, current) in RENAMED_LESSONS {
-        // code/src/pane.ts stores the programs.
+        // editor/src/pane.ts stores the programs.
         for kind in ["notes", "run", "programs"] {
             move_value(&format!("kafka-shore {kind} {former}"), &format!("kafka-shore {kind} {current}"));
         }

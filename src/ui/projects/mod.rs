@@ -163,7 +163,7 @@ pub fn open_new(name: &str, script: &str, files: &[(String, String)]) {
     window().scroll_to_with_x_and_y(0.0, 0.0);
 }
 
-/// The files as `code/src/saved-files.ts` stores them.
+/// The files as `editor/src/saved-files.ts` stores them.
 fn entries_of_files(files: &[(String, String)]) -> EditorEntries {
     let sources = Object::new();
     for (name, source) in files {

@@ -6,7 +6,7 @@
 //! A [`Test`] applies the changes to the start state once, and clones that world for each run. The number of a run is
 //! the seed of its faults. Each [`RunReport`] has a recording, which the page replays like a shared run.
 //!
-//! If the solution is a program, this crate only parses the file. `code/src/challenge` runs its test.
+//! If the solution is a program, this crate only parses the file. `editor/src/challenge` runs its test.
 
 mod apply;
 mod change;

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::{Challenge, MeasureText};
 use crate::syntax::{Directive, LessonError, Section, group_under, join, split_code};
 
-/// The code of a challenge. `code/src/challenge/types.ts` has the same type.
+/// The code of a challenge. `editor/src/challenge/types.ts` has the same type.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProgramChallenge {
     /// The code with which the learner begins, in each language. The first file is in TypeScript.
@@ -83,7 +83,7 @@ impl Challenge {
                 ("Solution", name) if name.ends_with(".py") => {
                     code.references.push((name.to_owned(), section.only_code()?));
                 }
-                // Only `code/test/challenges.mjs` uses them.
+                // Only `editor/test/challenges.mjs` uses them.
                 ("Wrong", rest) if rest.starts_with("solution") => {
                     section.split(&["breaks", "replace", "with"])?;
                 }

@@ -221,7 +221,7 @@ fn no_shortened_challenge_panics() {
     }
 }
 
-/// `code/test/challenges.mjs` tests those whose solution is a program.
+/// `editor/test/challenges.mjs` tests those whose solution is a program.
 fn all_challenges() -> Vec<Challenge> {
     let course = course();
     let entries = course.challenges().filter(|entry| entry.kind == Kind::Challenge);

@@ -73,7 +73,7 @@ pub enum AdminCallResult {
     ShareOffsets(Vec<ShareOffset>),
     GroupOffsets(Vec<GroupOffset>),
     Offsets(Vec<ListedOffset>),
-    /// In the format that `js/src/kafka/records.ts` decodes.
+    /// In the format that `packages/npm/src/kafka/records.ts` decodes.
     Records(ByteBuf),
     Producers(Vec<ProducerState>),
     TransactionalIds(Vec<String>),
@@ -103,7 +103,7 @@ pub struct DeletedAcls {
     error: Option<Failure>,
 }
 
-/// `js/src/types.ts` has the public, documented form of this type and the next one.
+/// `packages/npm/src/types.ts` has the public, documented form of this type and the next one.
 #[derive(Serialize, Tsify)]
 #[serde(rename_all = "camelCase")]
 #[tsify(missing_as_null)]

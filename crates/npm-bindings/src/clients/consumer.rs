@@ -104,7 +104,7 @@ impl Cluster {
         Ok(id)
     }
 
-    /// Marks the previous records as processed and returns the next ones, which `js/src/kafka/records.ts` decodes. If
+    /// Marks the previous records as processed and returns the next ones, which `packages/npm/src/kafka/records.ts` decodes. If
     /// there are none, a `hasRecords` event follows once some arrive.
     #[wasm_bindgen(js_name = pollRecords)]
     pub fn poll_records(&self, consumer: u32, max_records: Option<u32>) -> Option<Vec<u8>> {

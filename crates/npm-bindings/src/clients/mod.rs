@@ -1,6 +1,6 @@
 //! The package's own clients. They are actors in the cluster's world and use its virtual clock.
 //!
-//! `js/src/kafka` gives them the API of kafkajs. An asynchronous call returns a call id, and a later event with that id
+//! `packages/npm/src/kafka` gives them the API of kafkajs. An asynchronous call returns a call id, and a later event with that id
 //! carries the result.
 
 mod admin;

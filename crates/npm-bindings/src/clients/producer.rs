@@ -83,7 +83,7 @@ impl Cluster {
         })
     }
 
-    /// Sends records to a topic, with one call for each partition. `js/src/kafka/records.ts` encodes `records`.
+    /// Sends records to a topic, with one call for each partition. `packages/npm/src/kafka/records.ts` encodes `records`.
     pub fn send(
         &self,
         producer: u32,

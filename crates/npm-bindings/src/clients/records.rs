@@ -1,4 +1,4 @@
-//! The format in which records cross between JavaScript and wasm. `js/src/kafka/records.ts` is the other side.
+//! The format in which records cross between JavaScript and wasm. `packages/npm/src/kafka/records.ts` is the other side.
 //!
 //! Numbers are little-endian. Byte strings have a length prefix, which is -1 for null.
 

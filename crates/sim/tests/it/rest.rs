@@ -1,4 +1,4 @@
-//! The REST proxy with faults and with extreme records. `js/test/rest.test.mjs` tests its API and its port.
+//! The REST proxy with faults and with extreme records. `packages/npm/test/rest.test.mjs` tests its API and its port.
 
 use bytes::Bytes;
 use shore_app::{HttpRequest, HttpResponse};

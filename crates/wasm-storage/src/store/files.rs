@@ -7,7 +7,7 @@ use wasm_bindgen::prelude::*;
 
 #[wasm_bindgen]
 extern "C" {
-    /// Declared and documented in `js/src/imports.ts`.
+    /// Declared and documented in `packages/npm/src/imports.ts`.
     #[wasm_bindgen(typescript_type = "import('../imports.js').Files")]
     pub type Files;
 
