@@ -13,7 +13,8 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 
 if (process.argv[2] === 'package') {
   check("The package's wasm", 4.3 * MIB, [join(root, 'packages/npm/dist/kafka-shore.wasm')]);
-  if (existsSync(join(root, 'packages/npm/dist/page/assets/python'))) throw new Error('The package must not contain Python');
+  if (existsSync(join(root, 'packages/npm/dist/page/assets/python')))
+    throw new Error('The package must not contain Python');
 } else {
   const files = [join(root, 'dist/index.html'), ...filesBelow(join(root, 'dist/assets'))];
   const isInEditor = (file) => file.includes(`${sep}code${sep}`, root.length);

@@ -1,4 +1,4 @@
-// Prints docs/options.md, from the help of `shore serve`.
+// Prints docs/reference/options.md, from the help of `shore serve`.
 import { execFileSync } from 'node:child_process';
 import { SHORE } from '../tests/oracle/brokers.mjs';
 

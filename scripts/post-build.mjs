@@ -42,7 +42,7 @@ async function writeAssets() {
   const bindings = join(assets, 'worker.js');
   extendBindings(bindings);
   await Promise.all([isRelease && prepareModules(), buildEditor(assets), hasPython && buildPython(assets)]);
-  await bundle('worker_loader.js', { format: 'esm', alias: { 'worker': bindings } });
+  await bundle('worker_loader.js', { format: 'esm', alias: { worker: bindings } });
   rmSync(bindings);
   await bundle('styles/index.css');
   copyFileSync(source('www/icons/shore.svg'), join(assets, 'shore.svg'));

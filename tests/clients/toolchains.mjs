@@ -125,7 +125,12 @@ export function install([toolchain, program]) {
 export function startClient([toolchain, program, args = () => []], variables) {
   const installDir = installDirOf(program);
   const [command, ...options] = toolchain.command(installDir, join(HERE, program));
-  const own = { CLIENT_HOME: installDir, KEYS: join(HERE, 'keys.json'), SHORE, PYTHONPATH: join(HERE, '../../packages/python') };
+  const own = {
+    CLIENT_HOME: installDir,
+    KEYS: join(HERE, 'keys.json'),
+    SHORE,
+    PYTHONPATH: join(HERE, '../../packages/python'),
+  };
   return spawn(command, [...options, ...args()], { env: { ...process.env, ...own, ...variables } });
 }
 

@@ -29,7 +29,8 @@ function runPython(project) {
   const call = (directory, line) => run(directory, join(programs, 'python'), ['-m', ...line.split(' ')], { SHORE: '' });
   const wheels = process.env.SHORE_WHEELS ?? join(TARGET, 'wheels');
   run(project, join(programs, 'pip'), ['install', '--force-reinstall', '--no-index', '-f', wheels, 'kafka-shore']);
-  for (const check of ['ruff format --check .', 'ruff check .', 'mypy kafka_shore']) call(join(ROOT, 'packages/python'), check);
+  for (const check of ['ruff format --check .', 'ruff check .', 'mypy kafka_shore'])
+    call(join(ROOT, 'packages/python'), check);
   const outputs = [project, join(ROOT, 'packages/python/tests')].map((directory) => call(directory, 'pytest --quiet'));
   return outputs.map((output) => output.match(/\d+ passed/)).join(', ');
 }

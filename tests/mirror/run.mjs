@@ -44,7 +44,7 @@ function checkFormats() {
 /** Runs the properties of the guide, with free ports. */
 async function checkGuide() {
   const [east, west] = await Promise.all([startWithHttp(), startWithHttp()]);
-  const guide = readFileSync(join(HERE, '../../docs/MIRRORING.md'), 'utf8');
+  const guide = readFileSync(join(HERE, '../../docs/features/mirroring.md'), 'utf8');
   const [, properties] = guide.match(/```properties\n(.*?)```/s);
   const file = join(INSTALLED, 'mm2.properties');
   writeFileSync(file, properties.replace('localhost:9092', east.address).replace('localhost:9192', west.address));

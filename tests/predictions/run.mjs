@@ -10,7 +10,7 @@ import { SCENARIOS } from './scenarios.mjs';
 const TOLERANCE_PERCENT = 25;
 /** With a short session timeout, the phase of the heartbeats alone can move one run by most of the tolerance. */
 const NOISY_RUNS = 3;
-const DOCUMENT = fileURLToPath(new URL('../../docs/COMPARE.md', import.meta.url));
+const DOCUMENT = fileURLToPath(new URL('../../docs/start/compare.md', import.meta.url));
 const RECORDED_TABLE = /(?<=^<!-- predictions -->\n).*?(?=^<!-- end -->$)/ms;
 
 async function main() {

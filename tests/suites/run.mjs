@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 // Runs the test suites of other projects against Apache Kafka and `shore serve`, and compares the results.
 //
-//   node run.mjs [SUITE[:TEST]]...           both brokers; writes the results to docs/SUITES.md
-//   node run.mjs --ours [SUITE[:TEST]]...    only `shore serve`, compared with the results in docs/SUITES.md
+//   node run.mjs [SUITE[:TEST]]...           both brokers; writes the results to docs/project/suites.md
+//   node run.mjs --ours [SUITE[:TEST]]...    only `shore serve`, compared with the results in docs/project/suites.md
 //
 // TEST is a part of a test's name. A suite fails if it cannot run here. README.md describes suites.
 import { spawn } from 'node:child_process';
@@ -192,7 +192,7 @@ async function runSuite(suite, wanted, { ours }) {
       .map((row) => `${row.name}: Apache Kafka passes only on a retry; add it to \`flaky\``),
     ...rows
       .filter((row) => row.kafka.verdict === 'unknown')
-      .map((row) => `${row.name}: not in docs/SUITES.md; run the suite without --ours`),
+      .map((row) => `${row.name}: not in docs/project/suites.md; run the suite without --ours`),
     ...rows
       .filter((row) => !row.differs && row.explained && row.kafka.verdict === 'passes')
       .map((row) => `${row.name}: passes; remove it from \`explained\``),
@@ -202,7 +202,7 @@ async function runSuite(suite, wanted, { ours }) {
 function help(suites) {
   console.log('cargo xtask suites [--ours] [SUITE[:TEST]]...\n');
   for (const suite of suites.values()) console.log(`  ${suite.name.padEnd(16)} ${suite.about}`);
-  console.log('\n  --ours           run only `shore serve`, and compare with the results in docs/SUITES.md');
+  console.log('\n  --ours           run only `shore serve`, and compare with the results in docs/project/suites.md');
 }
 
 const suites = await loadSuites();

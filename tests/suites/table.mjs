@@ -1,15 +1,15 @@
-// Reads and writes docs/SUITES.md, which has a section for each suite and a row for each test.
+// Reads and writes docs/project/suites.md, which has a section for each suite and a row for each test.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-const FILE = fileURLToPath(new URL('../../docs/SUITES.md', import.meta.url));
+const FILE = fileURLToPath(new URL('../../docs/project/suites.md', import.meta.url));
 const HEAD = `# Test suites of other projects
 
 These tests belong to Kafka clients and tools. They run against Apache Kafka 4.3.1 and against \`shore serve\`, with one
 broker unless the name says something else.
 Every test that Apache Kafka passes must pass here too; the last column explains all other results. \`cargo xtask suites\`
 writes this page, and \`cargo xtask test --long\` checks \`shore serve\` against it. See
-[tests/suites](../tests/suites/README.md).
+[tests/suites](../../tests/suites/README.md).
 `;
 
 /** Returns the results of Apache Kafka by the names of the tests. Empty if the page has no section for the suite. */

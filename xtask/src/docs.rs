@@ -15,13 +15,13 @@ struct Document {
 
 const DOCUMENTS: &[Document] = &[
     Document { path: "crates/wire/src/fields/schemas.txt", generator: "scripts/message-schemas.mjs" },
-    Document { path: "docs/actions.md", generator: "examples/actions" },
+    Document { path: "docs/reference/actions.md", generator: "examples/actions" },
     Document { path: "packages/npm/src/generated/actions.ts", generator: "examples/actions typescript" },
-    Document { path: "docs/apis.md", generator: "examples/apis" },
-    Document { path: "docs/configs.md", generator: "examples/configs" },
-    Document { path: "docs/lesson-facts.md", generator: "examples/lesson-facts" },
-    Document { path: "docs/options.md", generator: "scripts/options-reference.mjs" },
-    Document { path: "docs/streams-api.md", generator: "examples/streams-api" },
+    Document { path: "docs/reference/apis.md", generator: "examples/apis" },
+    Document { path: "docs/limits/configs.md", generator: "examples/configs" },
+    Document { path: "docs/reference/lesson-facts.md", generator: "examples/lesson-facts" },
+    Document { path: "docs/reference/options.md", generator: "scripts/options-reference.mjs" },
+    Document { path: "docs/reference/streams-api.md", generator: "examples/streams-api" },
 ];
 
 pub fn run(arguments: &[String]) -> Outcome {

@@ -99,7 +99,7 @@ const COMMANDS: &[Command] = &[
     Command {
         name: "suites",
         arguments: "[--ours] [SUITE[:TEST]]...",
-        about: "Run test suites of other projects on Apache Kafka and on us, and write docs/SUITES.md",
+        about: "Run test suites of other projects on Apache Kafka and on us, and write docs/project/suites.md",
         run: native::suites,
     },
     Command {

@@ -1,4 +1,4 @@
-//! Checks the rules of docs/STYLE.md that neither rustfmt nor clippy has. The sources must be formatted.
+//! Checks the rules of docs/project/style.md that neither rustfmt nor clippy has. The sources must be formatted.
 
 use std::fs;
 

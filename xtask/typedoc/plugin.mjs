@@ -1,5 +1,5 @@
 // Adapts TypeDoc to Markdown that is also read in the repository and in the npm package, and to the page beside it.
-import { readdirSync, readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Comment, CommentTag, Converter, DefaultTheme, JSX, normalizePath, PageEvent } from 'typedoc';
@@ -147,9 +147,8 @@ function checkOwnAnchors({ contents, model }, logger) {
 }
 
 function checkContents(logger) {
-  for (const folder of ['packages/npm/guides', 'docs/start']) {
-    for (const name of readdirSync(ROOT + folder)) {
-      if (!DOCUMENTS.includes(`${ROOT}${folder}/${name}`)) logger.error(`add ${folder}/${name} to docs/README.md`);
-    }
+  const paths = globSync(['packages/npm/guides/*.md', 'docs/*/*.md'], { cwd: ROOT, exclude: ['docs/decisions'] });
+  for (const path of paths.map(normalizePath)) {
+    if (!DOCUMENTS.includes(ROOT + path)) logger.error(`add ${path} to docs/README.md`);
   }
 }

@@ -1,4 +1,4 @@
-//! Prints docs/apis.md.
+//! Prints docs/reference/apis.md.
 
 fn main() {
     print!("{}", shore_broker::apis_markdown());

@@ -1,4 +1,4 @@
-//! Prints docs/configs.md.
+//! Prints docs/limits/configs.md.
 
 fn main() {
     print!("{}", shore_broker::configs_markdown());

@@ -106,7 +106,7 @@ mod tests {
     use super::*;
     use crate::config::{Effect, broker_config};
 
-    /// Otherwise docs/configs.md would list them as without effect.
+    /// Otherwise docs/limits/configs.md would list them as without effect.
     #[test]
     fn the_configs_of_the_topics_are_marked_as_used() {
         for topic in CoordinatorTopic::ALL {

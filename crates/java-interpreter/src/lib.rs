@@ -1,5 +1,5 @@
 //! An interpreter for a subset of Java: statements with lambdas, records and a listed set of library methods.
-//! docs/STREAMS.md describes the subset. This crate knows nothing of Kafka: a [`Host`] adds classes.
+//! docs/features/streams.md describes the subset. This crate knows nothing of Kafka: a [`Host`] adds classes.
 //!
 //! [`parse`] resolves all names, but does not infer types. Values carry their types, so a type error is an
 //! [`Exception`] at run time.

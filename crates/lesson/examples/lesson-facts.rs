@@ -1,4 +1,4 @@
-//! Prints docs/lesson-facts.md.
+//! Prints docs/reference/lesson-facts.md.
 
 #![allow(clippy::disallowed_macros)] // The example prints.
 

@@ -50,7 +50,7 @@ fn play(course: &Course, name: &str) -> Result<(), String> {
 
 fn test_solutions(challenge: &Challenge) -> Result<(), String> {
     if challenge.text.program.is_some() {
-        println!("Test it with `node editor/test/challenges.mjs`, as docs/CHALLENGES.md describes.");
+        println!("Test it with `node editor/test/challenges.mjs`, as docs/writing/challenges.md describes.");
         return Ok(());
     }
     test_solution(challenge, "The start state", &[])?;

@@ -1,4 +1,4 @@
-//! A lesson, and the parser of its file. docs/LESSONS.md describes the format.
+//! A lesson, and the parser of its file. docs/writing/lessons.md describes the format.
 
 use serde::{Deserialize, Serialize};
 use shore_base::{Duration, Uuid, WallTime};

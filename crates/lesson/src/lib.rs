@@ -1,4 +1,4 @@
-//! Lessons: interactive tutorials on a running cluster. docs/LESSONS.md describes their files.
+//! Lessons: interactive tutorials on a running cluster. docs/writing/lessons.md describes their files.
 //!
 //! A [`Lesson`] begins with a cluster in a known state. Each of its steps has tasks, which are checked by conditions on
 //! the state of the cluster ([`goal`]). [`Play`] runs a lesson, and a [`Course`] has all lessons, the chapter reviews

@@ -1,4 +1,4 @@
-//! Prints docs/actions.md, or with the argument `typescript` packages/npm/src/generated/actions.ts.
+//! Prints docs/reference/actions.md, or with the argument `typescript` packages/npm/src/generated/actions.ts.
 
 #![allow(clippy::disallowed_macros)] // The example prints.
 

@@ -1,4 +1,4 @@
-//! Prints docs/streams-api.md.
+//! Prints docs/reference/streams-api.md.
 
 #![allow(clippy::disallowed_macros)] // The example prints.
 
@@ -10,7 +10,7 @@ fn main() {
     println!(
         "Generated from the tables in `crates/streams` and `crates/java-interpreter` by `cargo xtask docs`; do not edit."
     );
-    println!("[STREAMS.md](STREAMS.md) describes the language. An argument with `?` is optional.");
+    println!("[streams.md](../features/streams.md) describes the language. An argument with `?` is optional.");
     for (title, catalog) in [("Kafka Streams", CATALOG), ("Java", STANDARD)] {
         println!("\n## {title}\n\n| class | static members | methods |\n|---|---|---|");
         for class in catalog.classes {

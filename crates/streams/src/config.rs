@@ -176,7 +176,9 @@ fn normalize(key: &str, value: &str) -> Result<(&'static str, String), String> {
         let similar = CONFIGS.iter().find(|(known, ..)| key.ends_with(known) || strsim::osa_distance(key, known) <= 3);
         return Err(match similar {
             Some((known, ..)) => format!("the config {key} is not supported; did you mean {known}?"),
-            None => format!("the config {key} is not supported; remove it, or see the list in docs/streams-api.md"),
+            None => format!(
+                "the config {key} is not supported; remove it, or see the list in docs/reference/streams-api.md"
+            ),
         });
     };
     let normalized = match values {

@@ -1,4 +1,4 @@
-//! Kafka Streams as a state machine without I/O. docs/STREAMS.md describes it for users.
+//! Kafka Streams as a state machine without I/O. docs/features/streams.md describes it for users.
 //!
 //! - `dsl` runs the Java source once, and [`compile`]s it to a [`Topology`] with Kafka's names.
 //! - [`task`] passes the records of one partition through a sub-topology, and keeps its state stores.

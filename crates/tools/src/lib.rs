@@ -81,7 +81,7 @@ mod tests {
 
     #[test]
     fn each_unsupported_option_is_documented() {
-        let rows = include_str!("../../../docs/TOOLS.md").lines().filter(|line| line.starts_with("| `kafka-"));
+        let rows = include_str!("../../../docs/features/tools.md").lines().filter(|line| line.starts_with("| `kafka-"));
         for tool in super::TOOLS {
             let row = rows.clone().find(|row| row.contains(&format!("`kafka-{}`", tool.name))).unwrap_or_default();
             for option in tool.unsupported {

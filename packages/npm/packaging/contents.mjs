@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 
 const ALLOWED = [
   /^(package\.json|README\.md|LICENSE)$/,
-  /^(docs|docs\/start|docs\/guides|guides)\/[\w-]+\.md$/,
+  /^(docs|docs\/\w+|guides)\/[\w-]+\.md$/,
   /^dist\/(node|slim-node|core|browser|slim-browser|cli|register)\.js$/,
   /^dist\/(node|browser)-[A-Z0-9]+\.js$/,
   /^dist\/(node|slim-node|core|register)\.cjs$/,

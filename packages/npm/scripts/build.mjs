@@ -46,17 +46,17 @@ function copyPage() {
 /** Copies the documents that the guides refer to. A link to a file that the package lacks becomes plain text. */
 function copyDocuments() {
   const names = [
-    'actions',
-    'ADVICE',
-    'CONNECT',
     'FIDELITY',
+    'features/advice',
+    'features/connect',
+    'features/live',
+    'features/schemas',
+    'features/streams',
     'guides/javascript',
-    'LIVE',
-    'options',
-    'SCHEMAS',
+    'reference/actions',
+    'reference/options',
+    'reference/streams-api',
     'start/any-client',
-    'STREAMS',
-    'streams-api',
   ];
   const paths = names.map((name) => `docs/${name}.md`);
   for (const path of paths) {

@@ -1,4 +1,4 @@
-// Turns the arguments of typed methods into the text of actions. docs/actions.md describes the actions.
+// Turns the arguments of typed methods into the text of actions. docs/reference/actions.md describes the actions.
 import {
   FLAG,
   MILLIS,

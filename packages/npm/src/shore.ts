@@ -125,7 +125,7 @@ let configNames: string[] | undefined;
 
 /** A Kafka cluster in this process. */
 export class KafkaShore implements AsyncDisposable {
-  /** A method for each action, which resolves when the action is done. See `docs/actions.md`. */
+  /** A method for each action, which resolves when the action is done. See `docs/reference/actions.md`. */
   readonly actions: Actions = actionMethods((action) => this.#hostOrThrow().track(() => this.#host.actAndWait(action)));
   /**
    * Reaches the cluster's HTTP services without a port, also in a browser and in `explore`. The schema registry is at

@@ -347,7 +347,7 @@ export interface UiOptions extends Omit<HttpPortOptions, 'credentials'> {
   readonly wait?: boolean;
 }
 
-/** A mistake of a client. `docs/ADVICE.md` lists the checks. */
+/** A mistake of a client. `docs/features/advice.md` lists the checks. */
 export interface Finding {
   /** The name of the mistake, such as `commit-per-record`. */
   readonly check: string;

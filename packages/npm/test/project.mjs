@@ -16,7 +16,7 @@ export class Project {
     after(() => rmSync(this.#directory, { recursive: true, force: true }));
     const modules = join(this.#directory, 'node_modules');
     mkdirSync(modules);
-    symlinkSync(js, join(modules, 'kafka-shore'), 'dir');
+    symlinkSync(packageRoot, join(modules, 'kafka-shore'), 'dir');
     for (const name of [
       'kafkajs',
       '@kafkajs',

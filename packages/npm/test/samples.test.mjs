@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { execSync, spawn, spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
 import { KafkaShore } from '../dist/node.js';
@@ -10,9 +10,11 @@ import { Project } from './project.mjs';
 import { until } from './until.mjs';
 
 const ROOT = new URL('../../../', import.meta.url);
-const DOCUMENTS = ['.', 'packages/npm', 'packages/npm/guides', 'docs', 'docs/start']
-  .flatMap((folder) => readdirSync(new URL(folder, ROOT)).map((name) => `${folder}/${name}`))
-  .filter((path) => path.endsWith('.md'));
+// The samples of docs/guides need other tools, so tests/guides runs them.
+const DOCUMENTS = globSync(['*.md', 'packages/npm/*.md', 'packages/npm/guides/*.md', 'docs/**/*.md'], {
+  cwd: ROOT,
+  exclude: ['docs/guides'],
+}).sort();
 
 const project = new Project();
 
@@ -40,8 +42,8 @@ for (const { name, code } of findSamples('js', DOCUMENTS)) {
   });
 }
 
-test('the topology of docs/STREAMS.md counts words', async (context) => {
-  const [{ code }] = findSamples('java', ['docs/STREAMS.md']);
+test('the topology of docs/features/streams.md counts words', async (context) => {
+  const [{ code }] = findSamples('java', ['docs/features/streams.md']);
   const shore = await KafkaShore.create({ clock: 'auto' });
   context.after(() => shore.close());
   await shore.createTopic('lines');
@@ -54,7 +56,9 @@ const skip = spawnSync('curl', ['--version']).status !== 0 && 'curl is missing';
 
 test('the commands of docs/start/any-client.md succeed', { skip }, async (context) => {
   const samples = findSamples('sh', ['docs/start/any-client.md']);
-  const [start, ...scripts] = samples.map(({ code }) => code.replaceAll('npx kafka-shore', 'node packages/npm/dist/cli.js'));
+  const [start, ...scripts] = samples.map(({ code }) =>
+    code.replaceAll('npx kafka-shore', 'node packages/npm/dist/cli.js'),
+  );
   const server = spawn(`exec ${start.replace(/9092|8080/g, '0')}`, { cwd: ROOT, shell: true });
   context.after(() => server.kill());
   let printed = '';

@@ -1,4 +1,4 @@
-"""Makes mistakes of docs/ADVICE.md. Each must get its finding and no other, and its correction must get none.
+"""Makes mistakes of docs/features/advice.md. Each must get its finding and no other, and its correction must get none.
 
 Those that take minutes to show are in tests/clients/advice.mjs.
 """

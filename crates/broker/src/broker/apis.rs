@@ -1,4 +1,4 @@
-//! The table of the APIs that a broker serves. ApiVersions and docs/apis.md list the same table.
+//! The table of the APIs that a broker serves. ApiVersions and docs/reference/apis.md list the same table.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -466,7 +466,7 @@ impl Api {
     }
 }
 
-/// The contents of docs/apis.md.
+/// The contents of docs/reference/apis.md.
 pub fn apis_markdown() -> String {
     const HEAD: &str = "| key | API | versions | with an authorizer, a client needs |\n|---:|---|---|---|\n";
     let row = |key: ApiKey, Versions { min, max }, requirements: &Requirements| {

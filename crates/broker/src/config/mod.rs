@@ -53,7 +53,7 @@ impl Kind {
     }
 }
 
-/// What a config does here. `cargo xtask docs` writes docs/configs.md from it.
+/// What a config does here. `cargo xtask docs` writes docs/limits/configs.md from it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Effect {
     /// The node or its host reads the config.
@@ -380,7 +380,7 @@ pub(crate) fn billionths(fraction: f64) -> u64 {
     (fraction * 1e9).round() as u64
 }
 
-/// Returns the text of docs/configs.md.
+/// Returns the text of docs/limits/configs.md.
 pub fn configs_markdown() -> String {
     fn list(effect: Effect, configs: impl Iterator<Item = (&'static str, Effect)>) -> String {
         configs.filter(|&(_, other)| other == effect).map(|(name, _)| format!("- `{name}`\n")).collect()

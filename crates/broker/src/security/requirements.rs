@@ -66,7 +66,7 @@ impl Requirements {
         (self.check)(self, access, version, correlation_id, body.clone())
     }
 
-    /// The text for docs/apis.md.
+    /// The text for docs/reference/apis.md.
     pub fn describe(&self) -> String {
         let describe = |(operation, resource_type): &(Operation, ResourceType)| {
             format!("{operation} on the {}", resource_type.name().to_ascii_lowercase().replace('_', " "))

@@ -330,7 +330,10 @@ impl Application for Worker {
                 "INFO",
                 &format!("Kafka Connect started. Within the cluster, its REST API is at http://localhost:{port}"),
             );
-            self.log("INFO", "Connectors use simulated files, tables and buckets, never real ones (docs/CONNECT.md)");
+            self.log(
+                "INFO",
+                "Connectors use simulated files, tables and buckets, never real ones (docs/features/connect.md)",
+            );
             if let Some(warning) = self.config.warning.clone() {
                 self.log("WARN", &warning);
             }

@@ -299,7 +299,9 @@ impl<'a> Parser<'a> {
         self.error(
             match accessor.or_else(|| nearest(name, components().chain(self.methods().map(|method| method.name())))) {
                 Some(similar) => format!("cannot find the method {name}; did you mean {similar}?"),
-                None => format!("cannot find the method {name}; docs/streams-api.md lists the supported methods"),
+                None => {
+                    format!("cannot find the method {name}; docs/reference/streams-api.md lists the supported methods")
+                }
             },
         )
     }

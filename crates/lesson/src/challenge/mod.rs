@@ -1,4 +1,4 @@
-//! Challenges: the learner changes a set-up, and seeded runs with faults test it. docs/CHALLENGES.md describes the files.
+//! Challenges: the learner changes a set-up, and seeded runs with faults test it. docs/writing/challenges.md describes the files.
 //!
 //! The learner works on a cluster of their own, which a [`Workbench`] watches. A solution is the list of [`Change`]s
 //! between the start state and that cluster, so it does not matter whether a dialog or a tool has made them.

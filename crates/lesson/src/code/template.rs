@@ -1,4 +1,4 @@
-//! The templates of programs. docs/LESSONS.md describes their directives.
+//! The templates of programs. docs/writing/lessons.md describes their directives.
 
 use super::{Library, Values};
 use crate::ClientSettings;

@@ -22,7 +22,7 @@ pub struct Fact {
     pub name: &'static str,
     pub(super) argument: Argument,
     pub(super) options: &'static [&'static str],
-    /// The description in docs/lesson-facts.md.
+    /// The description in docs/reference/lesson-facts.md.
     pub doc: &'static str,
     pub(super) evaluate: fn(&ClusterState, &Query) -> Value,
 }

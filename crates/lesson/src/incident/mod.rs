@@ -1,4 +1,4 @@
-//! Incidents: alerts fire, and the learner names and repairs their cause. docs/INCIDENTS.md describes the file.
+//! Incidents: alerts fire, and the learner names and repairs their cause. docs/writing/incidents.md describes the file.
 //!
 //! A seed draws one of the file's causes. [`Incident::begin`] returns a recording in which that cause sets off the
 //! alerts, so the learner can rewind to the time before it. A [`Monitor`] watches the timeline, evaluates the alerts,

@@ -129,9 +129,9 @@ mod tests {
     #[test]
     fn each_check_is_documented_and_names_a_lesson_with_its_title() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-        let document = fs::read_to_string(root.join("docs/ADVICE.md")).unwrap();
+        let document = fs::read_to_string(root.join("docs/features/advice.md")).unwrap();
         for CheckInfo { name, lesson: (lesson, title), .. } in Check::ALL.map(Check::info) {
-            assert!(document.contains(&format!("| `{name}` |")), "docs/ADVICE.md lacks {name}");
+            assert!(document.contains(&format!("| `{name}` |")), "docs/features/advice.md lacks {name}");
             let mut chapters = fs::read_dir(root.join("lessons")).unwrap().flatten();
             let text =
                 chapters.find_map(|chapter| fs::read_to_string(chapter.path().join(format!("{lesson}.md"))).ok());

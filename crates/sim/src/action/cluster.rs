@@ -12,7 +12,7 @@ use super::{Action, ClientSpec};
 use crate::world::{LinkState, Side, World};
 
 pub(crate) const ONLY_ON_PAGE: &str = "only the page has two clusters; elsewhere, start two brokers, and copy between \
-    them with Apache Kafka's MirrorMaker (docs/MIRRORING.md)";
+    them with Apache Kafka's MirrorMaker (docs/features/mirroring.md)";
 
 actions! {
     /// Actions on a pair of clusters, which only the page has. Each other action takes `cluster=NAME` to choose one.

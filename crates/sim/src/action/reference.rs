@@ -1,4 +1,4 @@
-//! Describes all actions. `examples/actions.rs` generates docs/actions.md and the typed JavaScript API from this.
+//! Describes all actions. `examples/actions.rs` generates docs/reference/actions.md and the typed JavaScript API from this.
 
 use shore_base::SmallSort;
 pub use shore_engine::action::syntax::FieldInfo;

@@ -9,7 +9,7 @@ use shore_engine::action::syntax::{Fields, Line, ParseActionError};
 pub(crate) trait AppSpec: Sized {
     type App: Application;
 
-    /// Describes the action that adds the application, for docs/actions.md.
+    /// Describes the action that adds the application, for docs/reference/actions.md.
     const DOC: &'static str;
     /// Lines for `add-KIND` and `restart-KIND`, as [`Self::write`] prints them. The docs get the fields from these.
     const EXAMPLES: &'static [&'static str];

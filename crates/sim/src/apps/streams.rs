@@ -15,7 +15,7 @@ impl AppSpec for StreamsSpec {
     type App = Instance;
 
     const DOC: &'static str = "Starts an instance of a Kafka Streams application. `source` has the Java statements that \
-        build its topology (docs/STREAMS.md). Instances with the same `application-id` share the work; its default is \
+        build its topology (docs/features/streams.md). Instances with the same `application-id` share the work; its default is \
         the name.";
     const EXAMPLES: &'static [&'static str] = &[
         r#"add-streams-app name=copy-1 application-id=copy source="builder.stream(\"x\").to(\"y\");" config.linger.ms=0 pace=100 restore-pace=1000"#,

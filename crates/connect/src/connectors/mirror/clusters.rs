@@ -161,7 +161,7 @@ impl<P> Clusters<P> {
 /// Fails unless there is a cluster to copy from.
 pub(super) fn require_source(context: &TaskContext<'_>) -> Result<()> {
     const NO_SOURCE: &str = "There is no second cluster to copy from. In the Sandbox, add one with the Add menu. \
-        Between two running brokers, use Apache Kafka's own MirrorMaker (docs/MIRRORING.md).";
+        Between two running brokers, use Apache Kafka's own MirrorMaker (docs/features/mirroring.md).";
     context.other_cluster.map(drop).ok_or_else(|| Error::connect(NO_SOURCE))
 }
 

@@ -3,7 +3,7 @@ package kafkashore;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** The fields of an action, which docs/actions.md describes. */
+/** The fields of an action, which docs/reference/actions.md describes. */
 final class ActionFields {
     private final Map<String, Object> values = new LinkedHashMap<>();
 
