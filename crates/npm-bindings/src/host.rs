@@ -14,7 +14,7 @@ use shore_base::{Duration, Instant, NodeId, WallTime};
 use shore_broker::{Durability, NodeConfig};
 use shore_fault_search::SealedCluster;
 use shore_history::recording::InitialState;
-use shore_log::storage::{StoreCall, StoreError, StoreReply, Token};
+use shore_log::storage::{StoreCall, StoreReply, Token};
 use shore_sim::layout::base_config;
 use shore_sim::pace::{Budget, Pace};
 use shore_sim::saved::SavedApplications;

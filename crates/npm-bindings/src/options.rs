@@ -53,7 +53,7 @@ struct Address {
 impl NodeOptions {
     /// Returns the nodes of the cluster. Fails if an option or a broker config is invalid.
     pub fn node_configs(self, store: &Store) -> Result<Vec<NodeConfig>, String> {
-        let mut config = host::node_config(store, self.addresses.len());
+        let mut config = crate::host::node_config(store, self.addresses.len());
         config.seed = self.seed.unwrap_or(config.seed);
         config.static_configs.extend(self.configs);
         check_static_configs(&config.static_configs)?;
