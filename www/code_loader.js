@@ -30,7 +30,7 @@ export const editorPane = {
     applications = [];
   },
   discardTemporary: () => bundle?.discardTemporary(),
-  keepTemporary: (store) => bundle?.keepTemporary(lesson[0], store),
+  temporaryPrograms: () => bundle?.temporaryPrograms(lesson[0]),
   topologyPane: () => topologyPane,
   setApplications(all) {
     applications = all;

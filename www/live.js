@@ -11,7 +11,10 @@ const ownScript = new URL(document.currentScript.src).pathname;
 /** Identifies the broker's process. `undefined` after a failed request. */
 let startId = document.documentElement.dataset.start;
 
-/** Returns the response in base64, or `null` if the broker has another token or another version. */
+/**
+ * Returns the response in base64, `null` if the broker has another token or another version, or the status 413 if the
+ * body is too large.
+ */
 export async function postToBroker(body) {
   const signal = AbortSignal.timeout(TIMEOUT_MILLIS);
   try {
@@ -20,6 +23,7 @@ export async function postToBroker(body) {
     const headers = { Authorization: `Bearer ${await deriveKey()}` };
     const response = await fetch(ofFile('api/messages'), { ...DIRECT, method: 'POST', headers, body, signal });
     if (response.ok) return await response.json();
+    if (response.status === 413) return response.status;
     // The broker may have restarted between two requests.
     if (response.status === 403 && startId === (await findStartId(signal))) return null;
     throw new Error(`The broker responded with status ${response.status}`);

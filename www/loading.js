@@ -9,6 +9,7 @@ import { startFirstWorker } from './workers.js';
 const CORE = 'worker_bg.wasm';
 const UI = 'app_bg.wasm';
 
+const hasProjects = !isEmbedded && !liveToken;
 const isParsed = new Promise((resolve) => addEventListener('DOMContentLoaded', resolve));
 let receivedBytes = 0;
 
@@ -19,6 +20,7 @@ export async function load() {
     if (/^\/(learn|glossary)/.test(path)) fetchLessons();
     // The cluster of a running broker needs no core.
     const core = liveToken ? {} : download(CORE);
+    if (hasProjects) await projects.load();
     if (!liveToken) startFirstWorker(core.module, opensSandbox ? projects.current() : undefined);
     // The core gets the whole bandwidth, so that its cluster can start during the download of the UI.
     if (opensSandbox) await core.isAlmostComplete;
@@ -39,7 +41,7 @@ export function finishLoading() {
   const scrollTop = loading.querySelector('.lesson-body')?.scrollTop ?? 0;
   loading.remove();
   document.querySelector('.lesson-body')?.scrollBy(0, scrollTop);
-  if (!isEmbedded && !liveToken) projects.tidy();
+  if (hasProjects) projects.purge();
   // The service worker then finds both parts in the browser's cache.
   loadRest().then(keepOffline);
 }

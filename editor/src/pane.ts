@@ -10,7 +10,7 @@ import { tellPage } from './page-events.js';
 import { Program } from './program.js';
 import { isPython } from './python/types.js';
 import type { Run } from './run.js';
-import { SavedFiles } from './saved-files.js';
+import { currentProject, isProject, SavedFiles, toText } from './saved-files.js';
 import { findFile, runInTerminal, type OnOutput } from './terminal.js';
 import { type ApplicationState, Topology } from './topology.js';
 
@@ -57,9 +57,6 @@ const FIRST_PROGRAMS: Record<string, InitialProgram[]> = {
 
 const TEMPORARY = undefined;
 
-/** www/projects.js */
-declare const projects: { current(): string };
-
 const panes = new Map<string | undefined, Pane>();
 
 /**
@@ -70,24 +67,22 @@ export function paneOf(key: string | undefined, programs: InitialProgram[], syst
   const isLesson = programs.length > 0;
   const saved = key === TEMPORARY ? undefined : new SavedFiles(key);
   const initial = isLesson ? programs : (FIRST_PROGRAMS[chosenLibrary() ?? ''] ?? FIRST_PROGRAMS.kafkajs!);
+  // Another browser tab may have edited the project while it ran there.
+  if (key !== TEMPORARY && isProject(key) && panes.get(key)?.isOutdated) panes.delete(key);
   const pane = panes.get(key) ?? new Pane(saved, initial, isLesson, systems);
   panes.set(key, pane);
   pane.activate();
   return pane;
 }
 
-function filesOfProject(store: string): SavedFiles {
-  return new SavedFiles(`${store} programs`);
-}
-
 export function discardTemporary(): void {
   panes.delete(TEMPORARY);
 }
 
-/** Stores the files of a link or of a lesson as those of a new project. */
-export function keepTemporary(key: string | undefined, store: string): void {
+/** The files of a link or of a lesson, as a project stores them. */
+export function temporaryPrograms(key: string | undefined): string | undefined {
   const pane = panes.get(key);
-  if (pane) filesOfProject(store).save(pane.sources());
+  return pane && toText(pane.sources());
 }
 
 class Pane {
@@ -155,9 +150,12 @@ class Pane {
     }
     this.#showFirst();
     saved?.markUnchanged(this.sources());
-    if (saved) this.#unsaved.hidden = saved.isSaved;
-    else this.#unsaved.replaceWith(element('span', { className: 'small muted' }, 'Not saved'));
+    if (!saved) this.#unsaved.replaceWith(element('span', { className: 'small muted' }, 'Not saved'));
     if (this.#challenge) this.#fileList.append(this.#challenge.systemButton);
+  }
+
+  get isOutdated(): boolean {
+    return this.#saved?.isOutdated ?? false;
   }
 
   /** All Java files share one output element, so the pane of another lesson may have taken it. */
@@ -434,15 +432,15 @@ class Pane {
 
   #save(): void {
     this.#reportSource();
-    if (!this.#saved) return;
-    this.#saved.save(this.sources());
-    this.#unsaved.hidden = this.#saved.isSaved;
+    void this.#saved?.save(this.sources()).then((isSaved) => {
+      this.#unsaved.hidden = isSaved;
+    });
   }
 }
 
 /** A temporary cluster gets copies. Java files are left out, because they could hide its own applications. */
 function sandboxPrograms(): InitialProgram[] {
-  return [...filesOfProject(projects.current()).load()].filter(([name]) => !name.endsWith('.java'));
+  return [...new SavedFiles(currentProject()).load()].filter(([name]) => !name.endsWith('.java'));
 }
 
 /** The name without the number that `unusedName` has added. */

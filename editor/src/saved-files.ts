@@ -1,42 +1,51 @@
 /** An embedded page must not touch the visitor's storage. */
 export const IS_EMBEDDED = document.documentElement.classList.contains('embedded');
 
+/** www/projects.js */
+declare const projects: {
+  current(): string;
+  isStore(name: string): boolean;
+  editorEntries(store: string): [key: string, value: string][];
+  saveEditorEntry(store: string, key: string, value: string): Promise<boolean>;
+};
+
+export const isProject = (key: string): boolean => projects.isStore(key);
+export const currentProject = (): string => projects.current();
+
 /** Sources by file name. */
 type Sources = Map<string, string>;
 
-/** The files of a project or of a lesson, in `localStorage`. */
+/** Where the files are kept, as one JSON text. */
+interface Storage {
+  read(): string | null | undefined;
+  /** Returns whether the text is stored. */
+  write(text: string): Promise<boolean>;
+}
+
+/** The files of a project or of a lesson. */
 export class SavedFiles {
-  readonly #key: string;
+  readonly #storage: Storage;
   /** The files as this browser tab has last seen them. */
   #known: Sources = new Map();
-  /** Changes that the storage has rejected. A deleted file has no source. */
-  readonly #unsaved = new Map<string, string | undefined>();
+  /** The text that this browser tab has last read or written. */
+  #text: string | null | undefined;
+  /** Changes that are not stored yet. A deleted file has no source. */
+  #unsaved = new Map<string, string | undefined>();
 
+  /** `key` is the store of a project, or a key of `localStorage`. */
   constructor(key: string) {
-    this.#key = key;
+    this.#storage = isProject(key) ? storageOfProject(key) : storageOfLesson(key);
   }
 
-  get isSaved(): boolean {
-    return this.#unsaved.size === 0;
+  /** Whether another browser tab has saved other files. */
+  get isOutdated(): boolean {
+    return this.#unsaved.size === 0 && this.#storage.read() !== this.#text;
   }
 
   load(): Sources {
-    return this.#applyUnsaved(this.#read());
-  }
-
-  #applyUnsaved(files: Sources): Sources {
-    for (const [name, source] of this.#unsaved) {
-      if (source === undefined) files.delete(name);
-      else files.set(name, source);
-    }
-    return files;
-  }
-
-  #read(): Sources {
-    if (IS_EMBEDDED) return new Map();
+    this.#text = this.#storage.read();
     try {
-      const stored = JSON.parse(localStorage.getItem(this.#key) ?? '{}');
-      return new Map(Object.entries(stored).map(([name, source]) => [name, String(source)]));
+      return new Map(Object.entries(JSON.parse(this.#text ?? '{}')).map(([name, source]) => [name, String(source)]));
     } catch {
       return new Map();
     }
@@ -47,22 +56,61 @@ export class SavedFiles {
     this.#known = sources;
   }
 
-  /** Writes only the changes, because another browser tab may have saved other files. */
-  save(sources: Sources): void {
-    if (IS_EMBEDDED) return;
-    const stored = this.#read();
+  /**
+   * Writes only the changes, because another browser tab may have saved other files. Returns false if the storage is
+   * full or blocked. The next save then tries again.
+   */
+  async save(sources: Sources): Promise<boolean> {
+    if (IS_EMBEDDED) return true;
+    const files = this.load();
+    const changes = new Map(this.#unsaved);
     for (const name of this.#known.keys()) {
-      if (!sources.has(name)) this.#unsaved.set(name, undefined);
+      if (!sources.has(name)) changes.set(name, undefined);
     }
     for (const [name, source] of sources) {
-      if (source !== this.#known.get(name) || !stored.has(name)) this.#unsaved.set(name, source);
+      if (source !== this.#known.get(name) || !files.has(name)) changes.set(name, source);
+    }
+    for (const [name, source] of changes) {
+      if (source === undefined) files.delete(name);
+      else files.set(name, source);
     }
     this.markUnchanged(sources);
-    try {
-      localStorage.setItem(this.#key, JSON.stringify(Object.fromEntries(this.#applyUnsaved(stored))));
-      this.#unsaved.clear();
-    } catch {
-      // The storage is full or disabled. The next save tries again.
-    }
+    this.#unsaved = changes;
+    this.#text = toText(files);
+    const isSaved = await this.#storage.write(this.#text);
+    if (isSaved && this.#unsaved === changes) this.#unsaved = new Map();
+    return isSaved;
   }
+}
+
+export function toText(sources: Sources): string {
+  return JSON.stringify(Object.fromEntries(sources));
+}
+
+function storageOfProject(store: string): Storage {
+  return {
+    read: () => new Map(projects.editorEntries(store)).get('programs'),
+    write: (text) => projects.saveEditorEntry(store, 'programs', text),
+  };
+}
+
+/** `localStorage` throws if it is full or blocked. */
+function storageOfLesson(key: string): Storage {
+  return {
+    read() {
+      try {
+        return IS_EMBEDDED ? undefined : localStorage.getItem(key);
+      } catch {
+        return undefined;
+      }
+    },
+    async write(text) {
+      try {
+        localStorage.setItem(key, text);
+        return true;
+      } catch {
+        return false;
+      }
+    },
+  };
 }

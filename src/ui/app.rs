@@ -8,13 +8,12 @@ use gloo::timers::future::TimeoutFuture;
 use shore_lesson::UnexplainedTerms;
 use shore_page_model::protocol::{FromWorker, ProjectUpdate, Start, ToWorker};
 use shore_page_model::state::record_tools::TopicFormats;
-use shore_page_model::state::{App, Filter, FlowState, Msg, Source, Tab, WorkerState};
+use shore_page_model::state::{App, Filter, FlowState, Msg, Source, Tab, View, ViewChoice, WorkerState};
 use shore_view::message::Pricing;
 use yew::prelude::*;
 
 use super::browser;
 use super::clicks::defer_during_clicks;
-use super::compare::report::use_metrics_report;
 use super::compare::{run_banner, use_comparison};
 use super::context::{PageState, Ui};
 use super::dialogs::dialogs;
@@ -30,7 +29,7 @@ use super::motion::Motion;
 use super::not_running::NotRunning;
 use super::notices::{Announcer, Banners, Toast, replay_progress};
 use super::projects::{self, use_project_updates};
-use super::url_query::use_selection_in_url;
+use super::url_query::{use_cluster_in_url, use_selection_in_url};
 use super::welcome::{self, Welcome};
 use super::worker_link::WorkerLink;
 use super::workspace::workspace;
@@ -71,10 +70,11 @@ pub fn Page(props: &PageProps) -> Html {
     let state = use_reducer(|| {
         let notes = props.lesson.as_deref().map(saved::notes).unwrap_or_default();
         let is_stored = props.start == Start::Stored;
-        let flow = FlowState { is_stored, is_shown: is_stored && flow::is_preferred(), ..FlowState::default() };
+        let flow = FlowState { is_stored, ..FlowState::default() };
         let source = source();
         PageState(App {
             source,
+            view_choice: ViewChoice::with_stage(is_stored && flow::is_preferred()),
             tab: if source.gives_advice() { Tab::Advice } else { Tab::default() },
             filter: Filter { range_seconds: source.has_real_load().then_some(300), ..Filter::default() },
             flow: Rc::new(flow),
@@ -121,11 +121,11 @@ pub fn Page(props: &PageProps) -> Html {
         use_effect_with(props.view.clone(), move |_| ui.send(Msg::Select(None)));
     }
 
+    use_cluster_in_url(&ui, &state.0);
     use_selection_in_url(&ui, &state.0);
     use_flow_updates(&ui, &state.0, &props.start);
     use_project_updates(&ui, &state.0, &props.start);
     use_comparison(&ui, &state.0, &props.start);
-    use_metrics_report(&ui, &state.0);
     use_worker_settings(&ui, &state.0);
     use_effect_with(state.0.pricing, |pricing| {
         browser::store(PRICING_KEY, (*pricing != Pricing::default()).then(|| pricing.to_text()).as_deref());
@@ -167,7 +167,7 @@ pub fn Page(props: &PageProps) -> Html {
                 <Header clock={screen.clock} outage={screen.outage()} worker_state={app.worker_state.clone()}
                     cluster={screen.clusters.as_ref().map(|both| both.site(both.shown).name.clone())}
                     live={screen.live.clone()}
-                    {is_temporary} shows_comparison={app.shows_comparison()} />
+                    {is_temporary} shows_comparison={app.view() == View::Compare} />
                 <Banners running={is_running} storage={screen.storage.clone()} crash={app.crash.clone()} />
                 if has_cluster && !is_temporary && props.view == PageView::Cluster && !app.is_editor_open {
                     <Welcome />
@@ -227,7 +227,8 @@ fn start_worker(ui: Ui, motion: Motion, start: Start, lesson: Option<AttrValue>)
     }
     ui.link.start(
         start,
-        defer_during_clicks(move |mut message| {
+        defer_during_clicks(move |message| {
+            let Some(mut message) = link.pass_to_caller(message) else { return };
             let mut should_update_list = false;
             let needs_next_frame = match &mut message {
                 Msg::FromWorker(FromWorker::Delta(delta)) => {
@@ -246,7 +247,7 @@ fn start_worker(ui: Ui, motion: Motion, start: Start, lesson: Option<AttrValue>)
                     false
                 }
                 Msg::FromWorker(FromWorker::Project(ProjectUpdate::Created(project))) => {
-                    projects::add(&page, project.clone());
+                    wasm_bindgen_futures::spawn_local(projects::add(page.clone(), project.clone()));
                     false
                 }
                 Msg::FromWorker(FromWorker::LessonRun(run)) => {

@@ -3,10 +3,10 @@
 use std::cell::Cell;
 use std::rc::Rc;
 
-use shore_page_model::protocol::{Command, ToWorker};
+use shore_page_model::protocol::Command;
 use shore_page_model::state::{App, Dialog, Guide, Msg, Question, Selection};
-use shore_sim::{Action, AdminAction, ClientSpec, Side};
-use shore_view::message::Query;
+use shore_sim::{Action, AdminAction, ClientSpec};
+use shore_view::message::{Config, Details, Query};
 use yew::prelude::*;
 
 use super::browser;
@@ -73,15 +73,6 @@ impl Ui {
     }
 
     pub fn open(&self, dialog: Dialog) {
-        let query = match &dialog {
-            Dialog::NewTopic => Some(Query::Configs { topic: None }),
-            Dialog::AlterConfigs { topic } => Some(Query::Configs { topic: Some(topic.clone()) }),
-            Dialog::Share => Some(Query::Share),
-            _ => None,
-        };
-        if let Some(query) = query {
-            self.link.query(query);
-        }
         self.send(Msg::SetDialog(Some(dialog)));
     }
 
@@ -99,27 +90,9 @@ impl Ui {
         });
     }
 
-    /// Makes the screen, the queries and the actions those of this cluster.
-    pub fn show_cluster(&self, side: Side) {
-        self.link.send(&ToWorker::ShowCluster(side));
-        self.send(Msg::Select(None));
-    }
-
     /// Selects an item and shows it in the panel.
     pub fn select(&self, selection: Selection) {
-        let query = match &selection {
-            Selection::Batch { topic, partition, offset } => {
-                Some(Query::Batch { topic: topic.clone(), partition: *partition, offset: *offset })
-            }
-            Selection::Record { topic, partition, offset } => {
-                Some(Query::Record { topic: topic.clone(), partition: *partition, offset: *offset })
-            }
-            _ => None,
-        };
         self.send(Msg::Select(Some(selection)));
-        if let Some(query) = query {
-            self.link.query(query);
-        }
     }
 
     pub fn on_send<E>(&self, message: Msg) -> Callback<E> {
@@ -160,12 +133,11 @@ impl Ui {
 }
 
 /// The topic that the command creates, or whose client it adds.
-fn topic_of_addition(command: &Command) -> Option<String> {
-    let Command::Act(action) = command else { return None };
-    match action.parse().ok()? {
+fn topic_of_addition(command: &Command) -> Option<&str> {
+    match command.action()? {
         Action::Admin(AdminAction::CreateTopic { name, .. }) => Some(name),
-        Action::Add(ClientSpec::Producer(producer)) => Some(producer.topic),
-        Action::Add(ClientSpec::Consumer(consumer)) => consumer.topics.into_iter().next(),
+        Action::Add(ClientSpec::Producer(producer)) => Some(&producer.topic),
+        Action::Add(ClientSpec::Consumer(consumer)) => consumer.topics.first().map(String::as_str),
         _ => None,
     }
 }
@@ -175,13 +147,31 @@ pub fn use_ui() -> Ui {
     use_context().expect("the page provides this context to all components")
 }
 
-/// Sends a query to the worker, and repeats it whenever `dependency` changes.
+/// Sends a query to the worker, and repeats it whenever the query or `dependency` changes. Returns the last result,
+/// so that a list does not flicker. A component whose query is about another thing must therefore get another key.
 #[hook]
-pub fn use_query<T: PartialEq + 'static>(query: Query, dependency: T) {
-    let ui = use_ui();
+pub fn use_query<T: PartialEq + 'static>(query: Query, dependency: T) -> Option<Rc<Details>> {
+    let link = use_ui().link;
+    let result = use_state(|| None);
+    let setter = result.setter();
     use_effect_with((query, dependency), move |(query, _)| {
-        ui.link.query(query.clone());
+        let query = query.clone();
+        wasm_bindgen_futures::spawn_local(async move {
+            // After an interruption, the cluster opens again, and that changes the dependency.
+            if let Ok(details) = link.ask(query).await {
+                setter.set(Some(Rc::new(details)));
+            }
+        });
     });
+    (*result).clone()
+}
+
+/// The configs of a topic, or without a topic the defaults of a new one. `None` until they have arrived.
+#[hook]
+pub fn use_configs<T: PartialEq + 'static>(topic: Option<Rc<str>>, dependency: T) -> Option<Rc<Vec<Config>>> {
+    let details = use_query(Query::Configs { topic }, dependency);
+    let Details::Configs { configs, .. } = details.as_deref()? else { return None };
+    Some(Rc::new(configs.clone()))
 }
 
 /// Loads something from the worker for each new `input`. `None` until the result for the current one has arrived.

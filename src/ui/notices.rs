@@ -121,10 +121,7 @@ pub fn Toast(props: &ToastProps) -> Html {
     }
     let dismiss = ui.on_send(Msg::DismissNotice);
     let undo_button = |store: Rc<str>| {
-        let restore = ui.on_click(move |ui| {
-            projects::restore(&store);
-            ui.notify("The project is back in the list.", false);
-        });
+        let restore = ui.on_click(move |ui| projects::restore(ui, &store));
         slim_button("Undo", restore)
     };
     html! {

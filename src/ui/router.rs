@@ -14,6 +14,7 @@ use super::browser::to_js;
 use super::live::source;
 use super::projects;
 use super::site::Route;
+use super::url_query::CLUSTER;
 
 #[wasm_bindgen(js_namespace = urls)]
 extern "C" {
@@ -58,8 +59,12 @@ pub fn use_location() -> Location {
         let location = location.clone();
         // The first render may have redirected already.
         location.set(Location::current());
-        let listener = EventListener::new(&window(), "popstate", move |_| location.set(Location::current()));
-        move || drop(listener)
+        // Another tab can delete the project of this one.
+        let listeners = ["popstate", "projects"].map(|event| {
+            let location = location.clone();
+            EventListener::new(&window(), event, move |_| location.set(Location::current()))
+        });
+        move || drop(listeners)
     });
     (*location).clone()
 }
@@ -108,6 +113,7 @@ pub struct LinkProps {
 
 #[component]
 pub fn Link(props: &LinkProps) -> Html {
+    let current = use_current_route();
     if !source().runs_lessons() && props.to.is_of_course() {
         // The lessons need the simulator, and the visitor wants to come back to the running broker.
         return html! {
@@ -116,13 +122,17 @@ pub fn Link(props: &LinkProps) -> Html {
             </a>
         };
     }
-    let route = props.to.clone();
+    let path = props.to.to_path();
+    let is_same_page = props.to.clone().cluster() == current.cluster();
+    let cluster = current_params().remove_entry(CLUSTER).filter(|_| is_same_page);
+    let query = cluster.as_ref().map(|(key, name)| format!("?{key}={name}")).unwrap_or_default();
+    let href = url_of_route(&format!("{path}{query}"), false);
     let onclick = move |event: MouseEvent| {
         let opens_elsewhere = event.ctrl_key() || event.meta_key() || event.shift_key() || event.alt_key();
         if !opens_elsewhere {
             event.prevent_default();
-            navigate(&route, HistoryEntry::Push);
+            change_url(&path, to_js(&Vec::from_iter(&cluster)), false);
         }
     };
-    html! { <a class={props.classes.clone()} href={props.to.url()} {onclick}>{ props.children.clone() }</a> }
+    html! { <a class={props.classes.clone()} {href} {onclick}>{ props.children.clone() }</a> }
 }

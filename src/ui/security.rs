@@ -1,13 +1,13 @@
 //! The Security screen: listeners, ACLs, users and quotas, and the ACLs that the clients have needed.
 
-use std::rc::Rc;
-
 use shore_lesson::SecurityPart;
 use shore_page_model::protocol::Command;
 use shore_page_model::state::{App, Dialog, RefreshKey};
 use shore_sim::{Action, SecurityAction};
 use shore_view::examples::SECURED_CLUSTER;
-use shore_view::message::{AclRow, AclStatus, ClientAccess, NeededAcl, Query, QuotaRow, SecurityPage, UserRow};
+use shore_view::message::{
+    AclRow, AclStatus, ClientAccess, Details, NeededAcl, Query, QuotaRow, SecurityPage, UserRow,
+};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -24,7 +24,7 @@ pub fn security(app: &App, only: Option<SecurityPart>) -> Html {
     // The list would be the solution of a challenge, and the cause of an incident.
     let lists_needed_acls = app.challenge.is_none() && app.incident.is_none();
     let can_create = projects::can_create(app);
-    html! { <Security page={app.security.clone()} {refresh} {only} {can_create} {lists_needed_acls} /> }
+    html! { <Security {refresh} {only} {can_create} {lists_needed_acls} /> }
 }
 
 /// The lines of a client's card about its principal and its throttle.
@@ -43,7 +43,6 @@ pub fn client_access(access: &ClientAccess) -> Html {
 
 #[derive(PartialEq, Properties)]
 struct Props {
-    page: Option<Rc<SecurityPage>>,
     refresh: RefreshKey,
     only: Option<SecurityPart>,
     can_create: bool,
@@ -53,8 +52,8 @@ struct Props {
 #[component]
 fn Security(props: &Props) -> Html {
     let ui = use_ui();
-    use_query(Query::Security, props.refresh);
-    let Some(page) = &props.page else { return Html::default() };
+    let details = use_query(Query::Security, props.refresh);
+    let Some(Details::Security(page)) = details.as_deref() else { return Html::default() };
     let part = |part| match part {
         SecurityPart::Acls => acls(&ui, page),
         SecurityPart::Users => users(&ui, &page.users),
@@ -228,7 +227,7 @@ fn needed_acls(ui: &Ui, needed: &[NeededAcl]) -> Html {
     let groups = needed.chunk_by(|one, next| one.principal == next.principal);
     let groups = groups.map(|acls| html! { <tbody>{ for acls.iter().enumerate().map(row) }</tbody> });
     let first_missing = needed.iter().find_map(|acl| match &acl.status {
-        AclStatus::Missing { add_action, .. } => Some(Command::Act(add_action.as_str().into())),
+        AclStatus::Missing { add_action, .. } => add_action.parse::<Action>().ok().map(Command::from),
         AclStatus::Allowed | AclStatus::Forbidden { .. } => None,
     });
     html! {
@@ -337,7 +336,7 @@ fn add_button(ui: &Ui, label: &'static str, control: &'static str, dialog: Dialo
 }
 
 fn remove_button(ui: &Ui, label: &'static str, action: &str) -> Html {
-    let onclick = ui.on_command(Command::Act(action.into()));
+    let onclick = action.parse::<Action>().ok().map(|action| ui.on_command(action));
     html! {
         <button class="button plain icon slim" aria-label={label} title={label} {onclick}>
             { icon(icons::CLOSE) }

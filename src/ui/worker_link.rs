@@ -6,7 +6,7 @@ use std::rc::{Rc, Weak};
 
 use js_sys::{Array, ArrayBuffer, Uint8Array};
 
-use shore_page_model::protocol::{Command, FromWorker, ProjectCommand, Start, ToWorker};
+use shore_page_model::protocol::{Command, FromWorker, ProjectCommand, ProjectDetails, RunScenario, Start, ToWorker};
 use shore_page_model::state::{Msg, Source, WorkerState};
 use shore_sim::Action;
 use shore_view::message::{Details, Query, RecordPage, decode, encode};
@@ -81,7 +81,7 @@ impl RunningWorker {
                     Command::Export | Command::Project(ProjectCommand::Create { .. } | ProjectCommand::SaveFile { .. }),
                 ..
             } => self.phase == Phase::Loading,
-            ToWorker::Command { .. } | ToWorker::Query { .. } => {
+            ToWorker::Command { .. } | ToWorker::Act { .. } | ToWorker::Query { .. } => {
                 matches!(self.phase, Phase::Loading | Phase::StartingCluster)
             }
             // The page repeats its settings when the cluster is open.
@@ -160,6 +160,7 @@ impl WorkerLink {
     /// The page no longer shows this cluster. The tab's project is suspended, and any other cluster ends.
     pub fn leave(&self) {
         *self.on_message.borrow_mut() = Box::new(|_| {});
+        self.awaited.borrow_mut().clear();
         self.is_taking_over.set(false);
         let is_sandbox =
             |running: &RunningWorker| running.is_open() && matches!(running.start, Start::Stored | Start::InMemory);
@@ -211,7 +212,7 @@ impl WorkerLink {
     /// Sends a command. Returns the id that its response will have.
     pub fn command(&self, command: Command) -> u32 {
         let id = self.allocate_id();
-        self.send(&ToWorker::Command { id, command });
+        self.send(&command.into_message(id));
         id
     }
 
@@ -224,9 +225,31 @@ impl WorkerLink {
 
     /// Like [`Self::query`], but the result goes to the caller, and not to the page's state.
     pub async fn ask(&self, query: Query) -> Result<Details, String> {
-        match self.response_to(self.query(query)).await? {
+        self.details_of(self.query(query)).await
+    }
+
+    /// Waits for the result of the query or the command with this id.
+    pub async fn details_of(&self, id: u32) -> Result<Details, String> {
+        match self.response_to(id).await? {
             FromWorker::Details { details, .. } => Ok(*details),
+            FromWorker::CommandResult { result: Err(error), .. } => Err(error.text.to_string()),
             _ => Err(INTERRUPTED.to_owned()),
+        }
+    }
+
+    /// `None` if no cluster runs.
+    pub async fn ask_project(&self, command: ProjectCommand) -> Option<ProjectDetails> {
+        match self.response_to(self.command(command.into())).await {
+            Ok(FromWorker::ProjectDetails { details, .. }) => Some(details),
+            _ => None,
+        }
+    }
+
+    /// The scenario of a stored run, or else of the current one.
+    pub async fn ask_for_scenario(&self, run: Option<u32>) -> Option<RunScenario> {
+        match self.ask_project(ProjectCommand::ReadScenario(run)).await? {
+            ProjectDetails::Scenario(scenario) => Some(scenario),
+            ProjectDetails::Runs(_) => None,
         }
     }
 
@@ -410,11 +433,18 @@ impl WorkerLink {
 
     /// Queues a message for the page, after those that the worker has already sent.
     pub fn deliver(&self, message: Msg) {
+        (self.on_message.borrow())(message);
+    }
+
+    /// Gives a response to the caller that awaits it. Returns any other message, which is for the page's state.
+    pub fn pass_to_caller(&self, message: Msg) -> Option<Msg> {
         let mut awaited = self.awaited.borrow_mut();
         let sender = match &message {
-            Msg::FromWorker(FromWorker::Details { id, .. } | FromWorker::CommandResult { id, .. }) => {
-                awaited.remove(id)
-            }
+            Msg::FromWorker(
+                FromWorker::Details { id, .. }
+                | FromWorker::ProjectDetails { id, .. }
+                | FromWorker::CommandResult { id, .. },
+            ) => awaited.remove(id),
             Msg::FromWorker(FromWorker::Crashed { .. }) | Msg::WorkerState(_) => {
                 awaited.clear();
                 None
@@ -423,8 +453,11 @@ impl WorkerLink {
         };
         drop(awaited);
         match (sender, message) {
-            (Some(sender), Msg::FromWorker(response)) => _ = sender.send(response),
-            (_, message) => (self.on_message.borrow())(message),
+            (Some(sender), Msg::FromWorker(response)) => {
+                let _ = sender.send(response);
+                None
+            }
+            (_, message) => Some(message),
         }
     }
 

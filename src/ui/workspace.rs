@@ -3,13 +3,13 @@
 
 use std::rc::Rc;
 
-use shore_page_model::state::{App, Tab, WorkerState};
+use shore_page_model::state::{App, Tab, View, WorkerState};
 use yew::prelude::*;
 
 use super::app::{PageProps, PageView};
 use super::compare::CompareView;
 use super::context::Ui;
-use super::drawer::drawer;
+use super::drawer::Drawer;
 use super::editor::editor;
 use super::figure::figure;
 use super::flow::FlowView;
@@ -29,12 +29,13 @@ use super::{clusters, code};
 pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
     let screen = &app.screen;
     let lesson = &props.lesson;
-    if let Some(status) = screen.live.as_ref().filter(|_| props.view == PageView::Cluster && app.shows_connect_card()) {
-        let can_close = app.shows_address && status.has_had_clients;
+    let view = app.view();
+    let shows_stage = props.view == PageView::Cluster;
+    if let (true, View::Connect, Some(status)) = (shows_stage, view, &screen.live) {
+        let can_close = status.has_had_clients;
         return html! { <main class="connecting"><ConnectCard live={status.clone()} {can_close} /></main> };
     }
-    let shows_stage = props.view == PageView::Cluster;
-    let shows_comparison = shows_stage && app.shows_comparison();
+    let shows_comparison = shows_stage && view == View::Compare;
     let shows_editor = shows_stage && app.is_editor_open && !shows_comparison;
     let drawer_class = match app.tab {
         _ if !shows_stage => Some("with-topics"),
@@ -44,7 +45,7 @@ pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html
         Tab::Requests if app.filter.evidence.is_some() => Some("with-metrics"),
         _ => None,
     };
-    let shows_overview = app.shows_overview() || app.shows_both_clusters();
+    let shows_overview = matches!(view, View::Overview | View::BothClusters);
     let class = classes!(
         "work",
         drawer_class,
@@ -52,7 +53,7 @@ pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html
         lesson.is_some().then_some("in-lesson"),
         shows_editor.then_some("with-editor"),
         app.selection.is_some().then_some("with-panel"),
-        ((app.flow.is_shown || shows_overview) && shows_stage).then_some("with-flow")
+        ((view == View::Flow || shows_overview) && shows_stage).then_some("with-flow")
     );
     let has_legend = lesson.is_none() && shows_stage && !shows_editor && !shows_overview;
     let shared_app = Rc::new(app.clone());
@@ -77,7 +78,7 @@ pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html
             }
             if shows_stage {
                 { splitter("drawer", "horizontal", !app.is_drawer_closed) }
-                { drawer(ui, app) }
+                <Drawer app={shared_app.clone()} />
                 { splitter("editor", "vertical", shows_editor) }
                 { editor(app, lesson.clone()) }
             }
@@ -100,7 +101,7 @@ fn splitter(pane: &'static str, orientation: &'static str, is_shown: bool) -> Ht
 
 fn main_region(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
     let (label, class, content) = match &props.view {
-        PageView::Cluster if app.shows_comparison() => {
+        PageView::Cluster if app.view() == View::Compare => {
             return html! { <CompareView key="Compare" state={app.compare.clone()} /> };
         }
         PageView::Cluster => ("Cluster", "stage-region", stage(ui, props, app, motion)),
@@ -116,24 +117,26 @@ fn main_region(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
 fn stage(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
     let screen = &app.screen;
     let is_running = app.worker_state == WorkerState::Running && screen.is_ready();
+    let is_rebuilding = screen.tasks.rebuilt_percent.is_some();
+    let content = match app.view() {
+        View::Figure => app.figure().map(|shown| figure(ui, app, shown)),
+        View::BothClusters => screen.clusters.as_ref().map(|both| clusters::overview(ui, both, is_rebuilding)),
+        View::Overview => Some(html! { <Overview screen={screen.clone()} /> }),
+        View::Flow => Some(html! { <FlowView state={app.flow.clone()} {is_running} /> }),
+        View::Brokers => Some(html! {
+            <Stage screen={screen.clone()} selection={app.selection.clone()} show_internal={app.show_internal}
+                jumps={app.jumps} motion={motion.clone()} running={is_running}
+                topic_choice={app.topic_choice.clone()} />
+        }),
+        // These replace the whole region.
+        View::Compare | View::Connect => None,
+    };
     html! {
         <>
             if let Some(status) = &screen.tasks.rolling_restart {
                 { rolling_restart(ui, status) }
             }
-            if let Some(shown) = app.figure().filter(|_| !app.hides_figure) {
-                { figure(ui, app, shown) }
-            } else if let Some(clusters) = screen.clusters.as_ref().filter(|_| app.shows_both_clusters()) {
-                { clusters::overview(ui, clusters, screen.tasks.rebuilt_percent.is_some()) }
-            } else if app.shows_overview() {
-                <Overview screen={screen.clone()} />
-            } else if app.flow.is_shown {
-                <FlowView state={app.flow.clone()} {is_running} />
-            } else {
-                <Stage screen={screen.clone()} selection={app.selection.clone()} show_internal={app.show_internal}
-                    tapes={app.tapes.clone()} jumps={app.jumps} motion={motion.clone()} running={is_running}
-                    topic_choice={app.topic_choice.clone()} />
-            }
+            { content }
             { code::lesson_panel(app) }
             { system_card(ui, app, &props.start).unwrap_or_default() }
         </>

@@ -93,3 +93,15 @@ test('a project keeps its second cluster and MirrorMaker after a reload', LONG, 
     .waitFor();
   await region(page, 'Cluster east').getByText('down', { exact: true }).waitFor();
 });
+
+test('the URL and the question before a deletion name the cluster', LONG, async ({ page }) => {
+  const topics = ['create-topic name=orders partitions=1', 'create-topic name=orders partitions=2 cluster=west'];
+  await page.goto(sharedRoute(1, ['add-cluster brokers=1', ...topics]));
+  await page.getByRole('group', { name: 'Cluster' }).getByRole('button', { name: 'west' }).click();
+  await page.getByRole('link', { name: 'Topics', exact: true }).click();
+  await page.getByRole('link', { name: 'orders', exact: true }).click();
+  await page.reload();
+  await region(page, 'Partitions').locator('tbody tr').nth(1).waitFor();
+  await button(page, 'Delete topic').click();
+  await dialog(page).getByText('Delete topic orders in west?').waitFor();
+});

@@ -98,3 +98,22 @@ test('Stop ends the runs, and a scenario that is too large is refused', { tag: '
   await page.getByText('Compare can count 1,000,000').waitFor();
   assert.ok(await button(page, /^Run( again)?$/).isDisabled());
 });
+
+test('a run replaces the steps of the visitor only if they agree', { tag: '@long' }, async ({ page }) => {
+  const scenario = page.getByRole('region', { name: 'Scenario' });
+  const compareRun = async () => {
+    await button(page, 'Brokers').click();
+    await showTab(page, 'Runs');
+    await button(page, 'Compare: run 1').click();
+  };
+  await page.goto(sharedRoute(3, ['# Step: 30s stop-node node=3', ...VARIANTS, ...SET_UP]));
+  await scenario.getByText('Stop broker 3').waitFor();
+  await compareRun();
+  await button(dialog(page), 'Cancel').click();
+  await button(page, 'Compare').click();
+  await scenario.getByText('Stop broker 3').waitFor();
+  await compareRun();
+  await button(dialog(page), 'Delete and replace').click();
+  await variant(page, 'A').waitFor();
+  assert.equal(await scenario.getByText('Stop broker 3').count(), 0);
+});

@@ -5,14 +5,18 @@ import {
   chooseInAdd,
   chooseInCluster,
   dialog,
+  fill,
   panel,
   setSpeed,
   sharedRoute,
   showGroup,
   showPartition,
   showTopic,
+  unfold,
   until,
+  untilEqual,
   waitForClock,
+  waitForDialogClose,
   waitForProject,
 } from './page.mjs';
 
@@ -114,3 +118,21 @@ async function accept(page, choice) {
   const text = (await page.getByRole('main').innerText()).replaceAll(/stored once, after \w+/g, '');
   assert.doesNotMatch(text, /[A-Z]+_[A-Z_]+|Exception|failed|finds no/, choice);
 }
+
+test('fields for times and sizes accept units', { tag: '@long' }, async ({ page }) => {
+  await page.goto(sharedRoute(1, ['create-topic name=orders partitions=1']));
+  await chooseInAdd(page, 'Topic');
+  await dialog(page).getByLabel('Preset').selectOption('Short retention');
+  await fill(page, { Name: 'hourly', 'retention.ms': '1h' }, 'Create');
+  await waitForDialogClose(page);
+  await showTopic(page, 'hourly');
+  await panel(page).getByText('3600000', { exact: true }).waitFor();
+
+  await chooseInAdd(page, 'Producer');
+  await unfold(page);
+  await dialog(page).getByLabel('Buffer memory').fill('64 MiB');
+  await dialog(page).getByText('buffer.memory=67108864').waitFor();
+  const linger = dialog(page).getByLabel('Linger');
+  await linger.fill('2h');
+  await untilEqual(() => linger.evaluate((input) => input.validationMessage), 'The maximum is 3600000 ms.');
+});

@@ -9,6 +9,7 @@ import {
   dialog,
   download,
   fill,
+  open,
   removeClient,
   rows,
   SANDBOX,
@@ -136,34 +137,44 @@ test('pasted code gets a file of its language, and a reload changes no totals', 
   assert.deepEqual(await readTotals(), totals);
 });
 
-test('a link and another browser tab leave the saved code alone', { tag: '@long' }, async ({ page }) => {
-  const key = 'kafka-shore programs';
-  await page.goto(WORD_COUNT);
-  const save = (files) => page.evaluate((item) => localStorage.setItem(...item), [key, JSON.stringify(files)]);
-  const saved = () => page.evaluate((key) => JSON.parse(localStorage.getItem(key)), key);
-  await save({ 'words.java': '// mine' });
-  await button(page, 'words').click();
-  const editor = page.getByLabel('Code of words.java');
-  await editor.getByText('flatMapValues').waitFor();
-  await applyCode(page, `${SOURCE}// edited`);
-  assert.deepEqual(await saved(), { 'words.java': '// mine' });
+const savedPrograms = (page) =>
+  page.evaluate(() => new Map(globalThis.projects.editorEntries('kafka-shore')).get('programs'));
 
+/** Opens the link in a browser whose first project has a file of the same name. */
+async function openBesideOwnCode(page) {
+  await page.goto('?embed');
+  await page.evaluate(() => localStorage.setItem('kafka-shore programs', '{"words.java":"// mine"}'));
+  await page.goto(`./${WORD_COUNT}`);
+  await button(page, 'words').click();
+}
+
+test('a link leaves the saved code alone, and a tab follows the edits of another', { tag: '@long' }, async ({
+  page,
+  context,
+}) => {
+  const editor = (tab) => tab.getByLabel('Code of words.java');
+  await openBesideOwnCode(page);
+  await editor(page).getByText('flatMapValues').waitFor();
+  await applyCode(page, `${SOURCE}// edited`);
   await page.goto('#/');
   await page.getByText('3 of 3 brokers up').waitFor();
   await showEditor(page);
-  await editor.getByText('// mine').waitFor();
-  await save({ 'words.java': '// mine', 'other.ts': '// from another tab' });
-  await editor.press('End');
-  await page.keyboard.insertText('!');
-  await untilEqual(saved, { 'words.java': '// mine!', 'other.ts': '// from another tab' });
+  await editor(page).getByText('// mine').waitFor();
+
+  const other = await open(context, './');
+  await button(other, 'Take over').click();
+  await showEditor(other);
+  await editor(other).press('End');
+  await other.keyboard.insertText('!');
+  await untilEqual(() => savedPrograms(page), '{"words.java":"// mine!"}');
+  await button(page, 'Take over').click();
+  await editor(page).getByText('// mine!').waitFor();
 });
 
 test('Open in the sandbox gives the new project the code of the link, and leaves other code alone', {
   tag: '@long',
 }, async ({ page }) => {
-  await page.goto(WORD_COUNT);
-  await page.evaluate(() => localStorage.setItem('kafka-shore programs', '{"words.java":"// mine"}'));
-  await button(page, 'words').click();
+  await openBesideOwnCode(page);
   await page.getByLabel('Code of words.java').press('ControlOrMeta+a');
   await page.keyboard.insertText('// not applied');
   await button(page, 'Open in the sandbox').click();
@@ -171,23 +182,19 @@ test('Open in the sandbox gives the new project the code of the link, and leaves
   await showEditor(page);
   await button(page, 'words.java').click();
   await page.getByLabel('Code of words.java').getByText('// not applied').waitFor();
-  assert.equal(await page.evaluate(() => localStorage.getItem('kafka-shore programs')), '{"words.java":"// mine"}');
+  assert.equal(await savedPrograms(page), '{"words.java":"// mine"}');
 });
 
-test('Open in the sandbox keeps the code while localStorage is full', { tag: '@long' }, async ({ page }) => {
+test('Open in the sandbox keeps the code while the storage is full', { tag: '@long' }, async ({ page }) => {
   await page.goto(WORD_COUNT);
   await button(page, 'words').click();
   const editor = page.getByLabel('Code of words.java');
   await editor.press('ControlOrMeta+a');
   await page.keyboard.insertText('// not applied');
   await page.evaluate(() => {
-    for (let size = 2 ** 23; size >= 1; size /= 2) {
-      try {
-        localStorage.setItem('filler', (localStorage.getItem('filler') ?? '') + 'x'.repeat(size));
-      } catch {
-        // Half of it may still fit.
-      }
-    }
+    IDBObjectStore.prototype.put = () => {
+      throw new DOMException('full', 'QuotaExceededError');
+    };
   });
   await button(page, 'Open in the sandbox').click();
   await page.getByText('No project was created').waitFor();

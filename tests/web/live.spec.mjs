@@ -268,6 +268,24 @@ test('the first screen shows what a Spring service does, and where it is stuck',
   await takePicture(page, 'live-flow');
 });
 
+for (const host of ['native', 'npx']) {
+  test(
+    `${host}: a record that is too large for a request is reported as that`,
+    LONG,
+    async ({ page, processes, allowErrors }) => {
+      allowErrors();
+      const broker = await processes.host(host, '--port 0 --ui --topic orders:1');
+      await page.goto(`${broker.fields.ui}#/topics/orders`);
+      await page.getByRole('button', { name: 'Send a record' }).click();
+      await dialog(page)
+        .getByRole('textbox', { name: 'Value', exact: true })
+        .fill('x'.repeat(5 << 20));
+      await dialog(page).getByRole('button', { name: 'Send', exact: true }).click();
+      await dialog(page).getByText('This is too large for one request').waitFor();
+    },
+  );
+}
+
 test('one command opens a failed run of explore', LONG, async ({ page }) => {
   const { explore } = await import('../../packages/npm/dist/node.js');
   const { default: example } = await import('../../packages/npm/examples/retry-duplicates.mjs');

@@ -39,7 +39,7 @@ export async function untilEqual(read, expected, message) {
       return isDeepStrictEqual(actual, expected);
     });
   } catch (error) {
-    assert.deepEqual(actual, expected, message && `${message}: ${JSON.stringify(actual)}`);
+    assert.deepEqual(actual, expected, `${message ?? 'the last value'}: ${JSON.stringify(actual)}`);
     throw error;
   }
 }

@@ -37,6 +37,7 @@ import {
 } from './page.mjs';
 
 const FIRST = 'My first cluster';
+const OLD_STORE = JSON.parse(gunzipSync(readFileSync(new URL('store-before-projects.json.gz', import.meta.url))));
 const button = (within, name) => within.getByRole('button', { name, exact: true });
 const timeBar = (page) => page.getByRole('slider', { name: 'Time' });
 const readOutput = (name) =>
@@ -93,7 +94,7 @@ test('a killed tab keeps its history', { tag: '@long' }, async ({ page, context,
 test('a reload says that it has ended a rolling restart', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await chooseInCluster(page, 'Rolling restart');
-  await dialog(page).getByRole('spinbutton').fill('600');
+  await dialog(page).getByRole('textbox').fill('10 min');
   await dialog(page).locator('[type=submit]').click();
   await page.getByText('2 of 3 brokers up').waitFor();
   await pause(page);
@@ -177,11 +178,83 @@ test('two tabs run two projects, and a deletion can be undone', { tag: '@long' }
   await topic(second, 'mine').waitFor();
 });
 
+test('a tab does not work in a project that another tab has deleted', async ({ page, context }) => {
+  await startWithOwnTopic(page);
+  const second = await open(context, './learn/');
+  const toSandbox = second.getByRole('link', { name: 'Sandbox', exact: true });
+  await second.locator('#loading').waitFor({ state: 'detached' });
+  await chooseInProject(page, 'Delete');
+  await waitForProject(page, 'My cluster');
+  await toSandbox.click();
+  await second.getByText('This project is open in another tab').waitFor();
+});
+
+test('a project needs no localStorage, and no failed write is ignored', { tag: '@long' }, async ({ page }) => {
+  await openCode(page);
+  // This stands for a full storage. The worker has its own prototypes, so the cluster continues.
+  await page.evaluate(() => {
+    const refuse = () => {
+      throw new DOMException('full', 'QuotaExceededError');
+    };
+    globalThis.put = IDBObjectStore.prototype.put;
+    IDBObjectStore.prototype.put = refuse;
+    Storage.prototype.setItem = refuse;
+  });
+  await write(page, '// my program');
+  await page.getByText('This browser does not save your programs').waitFor();
+  const saved = readFileSync(await downloadBy(page, () => chooseInProject(page, 'Save as a file')));
+  assert.ok(saved.includes('// my program'));
+  await chooseInProject(page, 'Delete');
+  await page.getByText(`${FIRST} was not deleted`).waitFor();
+
+  await page.evaluate(() => {
+    IDBObjectStore.prototype.put = globalThis.put;
+  });
+  await chooseInProject(page, 'Rename');
+  await fill(page, { Name: 'Checkout' }, 'Rename');
+  await waitForProject(page, 'Checkout');
+  await page.reload();
+  await waitForProject(page, 'Checkout');
+  await showEditor(page);
+  await editor(page).getByText('// my program').waitFor();
+});
+
+test('the demo does not take the name of an evicted project', { tag: '@long' }, async ({ page, baseURL }) => {
+  await page.goto(SANDBOX);
+  await chooseInProject(page, 'Rename');
+  await fill(page, { Name: 'Checkout' }, 'Rename');
+  await waitForProject(page, 'Checkout');
+  await page.goto('?embed');
+  await page.evaluate(
+    () => new Promise((resolve) => indexedDB.deleteDatabase('kafka-shore').addEventListener('success', resolve)),
+  );
+  await page.goto(baseURL);
+  await topic(page, 'orders').waitFor();
+  assert.deepEqual(await projectNames(page), [FIRST]);
+});
+
+test('the projects that an earlier version has listed in localStorage move', { tag: '@long' }, async ({ page }) => {
+  const [evicted, empty] = ['1', '2'].map((digit) => `kafka-shore-${digit.repeat(16)}`);
+  const entries = {
+    'kafka-shore project kafka-shore': JSON.stringify({ name: 'Checkout', opened: 3, bytes: 0, deleted: 0 }),
+    'kafka-shore programs': '{"old.ts":"// my program"}',
+    [`kafka-shore project ${evicted}`]: JSON.stringify({ name: 'Billing', opened: 2 }),
+    [`${evicted} programs`]: '{"other.ts":"// my other program"}',
+    [`kafka-shore project ${empty}`]: JSON.stringify({ name: 'Shipping', opened: 1 }),
+  };
+  await page.goto('?embed');
+  await page.evaluate(writeStore, OLD_STORE);
+  await page.evaluate((entries) => Object.assign(localStorage, entries), entries);
+  await openCode(page);
+  await editor(page).getByText('// my program').waitFor();
+  assert.deepEqual(await projectNames(page), ['Checkout', 'Programs of Billing']);
+  assert.deepEqual(await page.evaluate((keys) => keys.filter((key) => key in localStorage), Object.keys(entries)), []);
+});
+
 test('the cluster from before there were projects becomes the first one', async ({ page, baseURL }) => {
   // Any page of the origin can use its storage. This one does not start a cluster.
   await page.goto('?embed');
-  const stored = gunzipSync(readFileSync(new URL('store-before-projects.json.gz', import.meta.url)));
-  await page.evaluate(writeStore, JSON.parse(stored));
+  await page.evaluate(writeStore, OLD_STORE);
   await page.evaluate(() => localStorage.setItem('kafka-shore programs', '{"old.ts":"// my program"}'));
   await page.goto(baseURL);
   await waitForProject(page, FIRST);

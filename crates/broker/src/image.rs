@@ -298,8 +298,16 @@ impl MetadataImage {
     }
 
     pub fn group_configs(&self) -> BTreeMap<String, ConfigMap> {
-        let of_groups = self.configs.iter().filter(|((kind, _), _)| *kind == GROUP);
-        of_groups.map(|((_, group), configs)| (group.clone(), configs.clone())).collect_map()
+        self.configs_by_name(GROUP)
+    }
+
+    pub fn broker_configs(&self) -> BTreeMap<String, ConfigMap> {
+        self.configs_by_name(BROKER)
+    }
+
+    fn configs_by_name(&self, resource_type: i8) -> BTreeMap<String, ConfigMap> {
+        let of_type = self.configs.iter().filter(|((kind, _), _)| *kind == resource_type);
+        of_type.map(|((_, name), configs)| (name.clone(), configs.clone())).collect_map()
     }
 
     pub fn dynamic_configs(&self, broker: i32) -> Dynamic<'_> {

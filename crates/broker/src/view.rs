@@ -28,6 +28,8 @@ pub struct NodeView {
     pub features: BTreeMap<String, i16>,
     /// The configs that differ from the broker's, by group.
     pub group_configs: BTreeMap<String, BTreeMap<String, String>>,
+    /// The dynamic configs, by the id of their broker. The defaults of all brokers have an empty id.
+    pub broker_configs: BTreeMap<String, BTreeMap<String, String>>,
     /// Sorted by name.
     pub topics: Vec<TopicView>,
     /// The groups that this node coordinates.

@@ -41,7 +41,7 @@ impl SealedCluster {
 
     /// Performs and records an action, without waiting for its outcome.
     pub fn act(&mut self, action: Action) -> Result<(), ActionError> {
-        self.timeline.input(Input::Act(action)).map(drop)
+        self.timeline.input(Input::Act(action.into())).map(drop)
     }
 
     /// Like [`Self::act`], but [`Self::take_action_result`] returns the outcome.

@@ -9,7 +9,7 @@ use std::rc::Rc;
 use shore_base::{Duration, Instant, WallTime};
 use shore_broker::NodeConfig;
 use shore_sim::remote::{ProgramId, Reports};
-use shore_sim::{Action, ActionError, ActionId, Disk, Event, Ticket, World};
+use shore_sim::{Action, ActionError, ActionId, AddressedAction, Disk, Event, Ticket, World};
 
 use crate::reload::{Kept, Reload};
 
@@ -18,7 +18,7 @@ use crate::reload::{Kept, Reload};
 #[allow(clippy::large_enum_variant, reason = "actions are the usual input, and callers match on them")]
 pub enum Input {
     /// Performs an action.
-    Act(Action),
+    Act(AddressedAction),
     /// Sets the wall clock.
     SetWall(WallTime),
     /// Adds a node and starts it.
@@ -296,7 +296,7 @@ impl<W: Watcher> Timeline<W> {
     /// Like [`Self::input`] with an action, for a host that waits for [`Self::take_action_result`].
     pub fn act_and_track(&mut self, action: Action) -> Ticket {
         self.fork();
-        self.branches[self.current].inputs.push((self.state.position(), Input::Act(action.clone())));
+        self.branches[self.current].inputs.push((self.state.position(), Input::Act(action.clone().into())));
         self.state.inputs += 1;
         self.state.world.act_and_track(action)
     }
@@ -469,7 +469,7 @@ impl<W: Watcher> State<W> {
         self.inputs += 1;
         self.watcher.prepare(&self.world, &input);
         match input {
-            Input::Act(action) => return self.world.act(action),
+            Input::Act(action) => return self.world.act_addressed(action),
             Input::SetWall(wall) => self.world.set_wall(wall),
             Input::Boot(config, disk) => self.world.boot(*config, disk),
             Input::Reports(program, reports) => self.world.apply_reports(program, &reports)?,

@@ -399,7 +399,7 @@ fn read_task(directives: &[&Directive]) -> Result<(TaskText, Task), LessonError>
     }
     let actions = directives.iter().filter(|directive| directive.name == "do");
     task.solution = script(actions.map(|directive| (directive.line, directive.value)))?;
-    let texts = |script: &[ScriptLine]| script.iter().map(|line| line.action.to_string()).collect();
+    let texts = |script: &[ScriptLine]| script.iter().map(|line| line.addressed.to_string()).collect();
     let solution = texts(&task.solution);
     let presets = texts(presets.as_ref().unwrap_or(&task.solution));
     Ok((TaskText { text: first.value.to_owned(), solution, presets, speed }, task))

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use shore_base::{Duration, Instant, WallTime};
 use shore_history::recording::InitialState;
 use shore_history::timeline::Watcher;
-use shore_sim::{Action, Event, EventKind, StartError, World};
+use shore_sim::{Action, AddressedAction, Event, EventKind, StartError, World};
 
 use crate::goal::{ClusterState, Goal, History, all_hold};
 use crate::lesson::{Failure, Lesson, Task, TaskText};
@@ -124,12 +124,12 @@ impl Watcher for Progress {
     fn observe(&mut self, world: &World, events: &[Event]) {
         for event in events {
             self.history.observe(event);
-            if let EventKind::Acted(action) = &event.kind
-                && let Some(action) = action.downcast_ref()
-                && !matches!(action, Action::Clock(_))
-            {
+            let EventKind::Acted(action) = &event.kind else { continue };
+            // An action on the second cluster has another type.
+            let own_action = action.downcast_ref();
+            if !matches!(own_action, Some(Action::Clock(_))) {
                 self.acted_at = Some(world.now());
-                self.near_miss = find_near_miss(action, &self.until);
+                self.near_miss = own_action.and_then(|action| find_near_miss(action, &self.until));
             }
         }
     }
@@ -247,12 +247,12 @@ impl Progress {
 
 impl Solver {
     /// The next action that is due. The first one of each task comes `delay` after the task has begun.
-    pub fn next_action(&mut self, progress: &Progress, now: Instant, delay: Duration) -> Option<Action> {
+    pub fn next_action(&mut self, progress: &Progress, now: Instant, delay: Duration) -> Option<AddressedAction> {
         let task = (progress.report.step, progress.report.task);
         let taken = if self.taken.0 == task { self.taken.1 } else { 0 };
         let line =
             progress.task()?.solution.get(taken).filter(|line| progress.task_started_at + delay + line.at <= now)?;
         self.taken = (task, taken + 1);
-        Some(line.action.clone())
+        Some(line.addressed.clone())
     }
 }

@@ -45,7 +45,7 @@ impl Recap {
 }
 
 fn added_client(line: ScriptLine) -> Option<ClientSpec> {
-    match line.action {
+    match line.addressed.into_local().ok()? {
         Action::Add(client) => Some(client),
         _ => None,
     }

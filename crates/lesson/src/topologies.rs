@@ -28,7 +28,7 @@ pub(crate) fn expand(file: &str) -> Result<String, LessonError> {
 
 /// The files with which the editor begins: one for each application of a start script.
 pub(crate) fn files(start: &[ScriptLine]) -> Vec<(String, String)> {
-    let files = start.iter().filter_map(|line| match &line.action {
+    let files = start.iter().filter_map(|line| match &line.addressed.action {
         Action::Add(ClientSpec::Streams(spec)) => {
             Some((format!("{}.java", spec.application_id), spec.source.to_string()))
         }

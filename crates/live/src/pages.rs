@@ -188,7 +188,7 @@ impl Pages {
         if matches!(action, Action::Clock(_)) {
             return Err("real clients do not wait for the cluster's clock, so it cannot be changed".to_owned());
         }
-        self.observer.prepare(world, &Input::Act(action.clone()));
+        self.observer.prepare(world, &Input::Act(action.clone().into()));
         Ok(world.act(action)?)
     }
 

@@ -142,7 +142,7 @@ impl Cluster {
         let is_audited = options.is_audited;
         // With this action, a cluster that the page derives from the run is secured too.
         let configure = Action::Security(SecurityAction::ConfigureNodes { config: options.configs.clone() });
-        let script = Vec::from_iter(is_audited.then_some(ScriptLine { at: Duration::ZERO, action: configure }));
+        let script = Vec::from_iter(is_audited.then_some(ScriptLine::new(Duration::ZERO, configure)));
         let nodes = options.node_configs(&store)?;
         self.state.borrow_mut().max_login_frame_bytes = nodes.last().map(max_login_frame_bytes).unwrap_or_default();
         if is_sealed {

@@ -10,7 +10,7 @@ use shore_ledger::WithLedger;
 use shore_page_model::state::command_line;
 use shore_page_model::state::summary::{outcomes, replica, zones};
 use shore_sim::layout::{Layout, base_config, fixed_node_configs, on_localhost};
-use shore_sim::{Action, Disk, DiskModel, Speed, TerminalAction, World};
+use shore_sim::{Action, AddressedAction, Disk, DiskModel, Speed, TerminalAction, World};
 use shore_tools::shell::LineKind;
 use shore_view::capture::exchanges::SentExchanges;
 use shore_view::capture::queries::{Sources, respond};
@@ -141,7 +141,7 @@ fn the_flow_has_the_code_that_runs_and_counts_records_on_all_edges() {
 fn each_example_fills_its_topics_and_can_be_shared() {
     let run = |script: &str| {
         let actions: Vec<String> =
-            shore_sim::parse_script(script).unwrap().iter().map(|line| line.action.to_string()).collect();
+            shore_sim::parse_script(script).unwrap().iter().map(|line| line.addressed.to_string()).collect();
         let steps: Vec<_> = actions.iter().map(|action| (action.as_str(), 0)).collect();
         // One broker is faster, and enough for most examples.
         let brokers = if script.contains("set-rack") { 3 } else { 1 };
@@ -201,6 +201,33 @@ fn the_command_line_of_a_producer_has_the_size_of_its_values() {
         let action = format!("add-producer name=shop topic=t {options}");
         let command = command_line::equivalent(&action.parse().unwrap()).unwrap();
         assert!(command.contains(&format!("--record-size {size} ")), "{command}");
+    }
+}
+
+#[test]
+fn the_command_line_of_a_client_has_its_configs_and_the_tool_knows_them() {
+    let cases = [
+        (
+            "add-producer topic=t limit=1 rate=10 compression=lz4 batch=100 buffer=50000 max-block=2s",
+            "compression.type=lz4 batch.size=100 buffer.memory=50000 max.block.ms=2000",
+        ),
+        (
+            "add-consumer group=g topics=t fetch-min-bytes=9 fetch-max-wait=20ms max-poll-records=7 \
+             max-poll-interval=9s auto-commit=1s rack-aware=true",
+            "fetch.min.bytes=9 fetch.max.wait.ms=20 max.poll.records=7 max.poll.interval.ms=9000 \
+             auto.commit.interval.ms=1000 client.rack=my-zone",
+        ),
+        ("add-consumer group=g topics=t protocol=consumer remote-assignor=range", "group.remote.assignor=range"),
+    ];
+    for (action, configs) in cases {
+        let line = command_line::equivalent(&action.parse().unwrap()).unwrap();
+        for config in configs.split(' ') {
+            assert!(line.contains(&format!("--command-property {config}")), "{config} is missing in {line}");
+        }
+        let command = Action::Terminal(TerminalAction::Type { terminal: 1, line }).to_string();
+        let cluster = Cluster::run(1, &[("create-topic name=t", 1), (&command, 2)]);
+        let warning = cluster.0.world().shell().lines().find(|line| line.text.contains("has no effect"));
+        assert_eq!(warning.map(|line| &line.text), None, "{action}");
     }
 }
 
@@ -725,8 +752,10 @@ struct Cluster(Timeline<Observer>);
 impl Cluster {
     /// Each action is followed by some seconds.
     fn run(brokers: i32, script: &[(&str, u64)]) -> Self {
-        let actions: Vec<Action> = script.iter().map(|(action, _)| action.parse().expect("an action")).collect();
-        let mut world = boot_nodes(brokers, &actions, |_| Disk::Model(DiskModel::default()));
+        let actions: Vec<AddressedAction> =
+            script.iter().map(|(action, _)| action.parse().expect("an action")).collect();
+        let local: Vec<Action> = actions.iter().filter_map(|action| action.clone().into_local().ok()).collect();
+        let mut world = boot_nodes(brokers, &local, |_| Disk::Model(DiskModel::default()));
         world.start(&[], |_, _| {}).expect("the nodes start");
         let mut timeline = Timeline::new(world, Observer::default(), u64::MAX, || 0);
         for (action, (_, seconds)) in actions.into_iter().zip(script) {

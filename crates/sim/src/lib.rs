@@ -7,15 +7,16 @@ mod action;
 mod apps;
 pub mod saved;
 mod script;
+pub mod settings;
 pub mod snapshot;
 mod spread;
 mod start;
 mod world;
 
 pub use action::{
-    Action, AdminAction, ClientAction, ClusterAction, ConnectAction, Failover, FormatName, GroupAction, RecordLine,
-    RecordSpec, RecordsAction, RegistryAction, Replicas, SecurityAction, TerminalAction, ZoneAction, configure_node,
-    reference,
+    Action, AddressedAction, AdminAction, ClientAction, ClusterAction, ConnectAction, Failover, FormatName,
+    GroupAction, RecordLine, RecordSpec, RecordsAction, RegistryAction, Replicas, SecurityAction, TerminalAction,
+    ZoneAction, configure_node, reference,
 };
 pub use apps::ClientSpec;
 pub use apps::consumer::{CommitTime, ConsumerSpec, OnError};

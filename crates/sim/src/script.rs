@@ -15,7 +15,7 @@ use core::time::Duration;
 use shore_engine::action::syntax::{ParseActionError, column_of};
 use shore_engine::action::values::Value;
 
-use crate::Action;
+use crate::{Action, AddressedAction};
 
 const HEADER: &str = "shore-script 1";
 
@@ -23,7 +23,19 @@ const HEADER: &str = "shore-script 1";
 #[derive(Clone, Debug, PartialEq)]
 pub struct ScriptLine {
     pub at: Duration,
-    pub action: Action,
+    pub addressed: AddressedAction,
+}
+
+impl ScriptLine {
+    /// A line for the first cluster.
+    pub fn new(at: Duration, action: Action) -> Self {
+        Self { at, addressed: action.into() }
+    }
+
+    /// The action, unless it names a cluster.
+    pub fn local_action(&self) -> Option<&Action> {
+        self.addressed.cluster.is_none().then_some(&self.addressed.action)
+    }
 }
 
 /// An error in a script.
@@ -89,7 +101,7 @@ fn parse_line(line: &str, previous_time: Duration) -> Result<ScriptLine, ParseAc
         return fail(action, "an action must follow the time".into());
     }
     match action.parse() {
-        Ok(action) => Ok(ScriptLine { at, action }),
+        Ok(addressed) => Ok(ScriptLine { at, addressed }),
         Err(ParseActionError { column, message }) => {
             Err(ParseActionError { column: column_of(action, line) + column - 1, message })
         }
@@ -100,7 +112,7 @@ fn parse_line(line: &str, previous_time: Duration) -> Result<ScriptLine, ParseAc
 pub fn format_script(lines: &[ScriptLine]) -> String {
     let mut text = format!("{HEADER}\n");
     for line in lines {
-        text.push_str(&format!("@{} {}\n", line.at.text(), line.action));
+        text.push_str(&format!("@{} {}\n", line.at.text(), line.addressed));
     }
     text
 }

@@ -1,4 +1,4 @@
-//! Starts a new world: waits for its nodes, and runs a setup script.
+//! Starts a new world: waits for its nodes, and runs a script.
 
 use core::time::Duration;
 use shore_app::{ActionId, ActorEvent};
@@ -34,10 +34,10 @@ impl World {
             self.run_for(STEP, &mut on_events)?;
         }
         let start_time = self.now();
-        for ScriptLine { at, action } in script {
+        for ScriptLine { at, addressed } in script {
             self.run_for((start_time + *at).since(self.now()), &mut on_events)?;
-            let fail = |reason: ActionError| format!("{}: {reason}", action.without_password());
-            let Some(id) = self.act(action.clone()).map_err(fail)? else { continue };
+            let fail = |reason: ActionError| format!("{}: {reason}", addressed.without_password());
+            let Some(id) = self.act_addressed(addressed.clone()).map_err(fail)? else { continue };
             let end = self.now() + TIMEOUT;
             while self.now() < end && !self.is_paused() {
                 if let Some(result) = outcome(&self.run_for(STEP, &mut on_events)?, id) {

@@ -28,5 +28,5 @@ pub fn script() -> Vec<ScriptLine> {
         Action::add(consumer("billing-1", "billing", TOPIC)),
         Action::add(consumer("billing-2", "billing", TOPIC)),
     ];
-    [topic].into_iter().chain(clients).map(|action| ScriptLine { at: Duration::ZERO, action }).collect()
+    [topic].into_iter().chain(clients).map(|action| ScriptLine::new(Duration::ZERO, action)).collect()
 }

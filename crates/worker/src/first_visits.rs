@@ -55,7 +55,7 @@ fn watch(count: usize) -> Vec<ToWorker> {
 }
 
 fn act(action: &str) -> Vec<ToWorker> {
-    command(Command::Act(action.into()))
+    vec![ToWorker::Act { id: 0, action: action.into() }]
 }
 
 fn command(command: Command) -> Vec<ToWorker> {

@@ -32,6 +32,7 @@ use std::rc::Rc;
 
 use shore_lesson::Kind;
 use shore_page_model::protocol::{Command, FromWorker, ProjectCommand, Start, StartError, ToWorker};
+use shore_sim::Action;
 use shore_view::message::{Details, ErrorText};
 use wasm_bindgen::prelude::wasm_bindgen;
 use wasm_bindgen_futures::spawn_local;
@@ -112,6 +113,10 @@ impl Worker {
                     Start::WithoutCluster | Start::Live => {}
                 }
             }
+            (ToWorker::Act { id, action }, _) => match action.parse::<Action>() {
+                Ok(action) => self.receive(ToWorker::Command { id, command: action.into() }),
+                Err(error) => port::post(&FromWorker::CommandResult { id, result: Err(error.message.into()) }),
+            },
             (ToWorker::Command { id, command: command @ (Command::Export | Command::Project(_)) }, shown) => {
                 let cluster = self.waiting.borrow().clone().or(shown);
                 let source = projects::Source { store: self.store.borrow().to_string(), cluster };

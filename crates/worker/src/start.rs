@@ -96,7 +96,7 @@ pub async fn open_shared(brokers: i32, script: &str) -> Result<Opened, String> {
 /// How a cluster begins that runs this script now.
 pub fn new_initial_state(brokers: i32, script: &str) -> Result<InitialState, String> {
     let script = parse_script(script).map_err(|error| error.to_string())?;
-    Ok(InitialState { script, ..initial_state_of(&SetUp { brokers, actions: Vec::new() }) })
+    Ok(InitialState { script, ..initial_state_of(&SetUp::empty(brokers)) })
 }
 
 pub fn initial_state_of(set_up: &SetUp) -> InitialState {

@@ -5,7 +5,7 @@ mod offsets;
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_page_model::state::{App, Dialog, Msg, Selection};
+use shore_page_model::state::{App, Dialog, Msg, Selection, View};
 use shore_sim::{Action, ClusterAction};
 use shore_view::message::{Clusters, MirrorConnector, RecordId, Side, SiteClient, SiteRecord, SiteTopic};
 use shore_view::text;
@@ -14,6 +14,7 @@ use yew::prelude::*;
 use super::context::Ui;
 use super::elements::slim_button;
 use super::record_text;
+use crate::ui::url_query::show_cluster;
 
 /// More topics would push the offsets out of sight.
 const MAX_TOPICS: usize = 6;
@@ -43,33 +44,35 @@ pub fn overview(ui: &Ui, clusters: &Clusters, is_rebuilding: bool) -> Html {
 
 /// The buttons that choose the overview, or the usual views of one cluster.
 pub fn switch(ui: &Ui, app: &App, clusters: &Clusters) -> Html {
-    let shows_one = !app.shows_both_clusters() && !app.shows_comparison();
+    let shows_one = !matches!(app.view(), View::BothClusters | View::Compare);
     let choice = |side: Side| {
         html! {
             <button class="button slim" aria-pressed={(shows_one && side == clusters.shown).to_string()}
-                onclick={on_open_cluster(ui, side)}>{ clusters.site(side).name.clone() }</button>
+                onclick={on_open_cluster(ui, clusters, side)}>{ clusters.site(side).name.clone() }</button>
         }
     };
     html! {
         <div class="tabs" role="group" aria-label="Cluster">
             <button class="button slim" aria-pressed={(!shows_one).to_string()}
-                onclick={ui.on_send(Msg::ShowBothClusters(true))}>{ "Both clusters" }</button>
+                onclick={ui.on_send(Msg::ShowView(View::BothClusters))}>{ "Both clusters" }</button>
             <>{ for Side::BOTH.map(choice) }</>
         </div>
     }
 }
 
-fn on_open_cluster(ui: &Ui, side: Side) -> Callback<MouseEvent> {
+fn on_open_cluster(ui: &Ui, clusters: &Clusters, side: Side) -> Callback<MouseEvent> {
+    let name = clusters.site(side).name.clone();
     ui.on_click(move |ui| {
-        ui.show_cluster(side);
-        ui.send(Msg::ShowBothClusters(false));
+        show_cluster(ui, side, &name);
+        ui.send(Msg::ShowStage);
     })
 }
 
 /// Opens the history of a record in the panel.
-fn on_select_record(ui: &Ui, side: Side, id: RecordId) -> Callback<MouseEvent> {
+fn on_select_record(ui: &Ui, clusters: &Clusters, side: Side, id: RecordId) -> Callback<MouseEvent> {
+    let name = clusters.site(side).name.clone();
     ui.on_click(move |ui| {
-        ui.show_cluster(side);
+        show_cluster(ui, side, &name);
         ui.select(Selection::Sent { id });
     })
 }
@@ -98,7 +101,7 @@ fn site(ui: &Ui, clusters: &Clusters, side: Side) -> Html {
             if site.topics.is_empty() {
                 <p class="small muted">{ "No topics yet" }</p>
             } else if hidden_topics > 0 {
-                <button class="button plain slim" onclick={on_open_cluster(ui, side)}>
+                <button class="button plain slim" onclick={on_open_cluster(ui, clusters, side)}>
                     { text::count(hidden_topics, "more topic") }
                 </button>
             }
@@ -127,7 +130,7 @@ fn topic(ui: &Ui, clusters: &Clusters, side: Side, topic: &SiteTopic) -> Html {
         let label = record.text.key.clone().or(record.text.value.clone());
         html! {
             <button class={classes!("lane-record", record_text::hue(&record.text), state)} {title}
-                onclick={on_select_record(ui, side, record.id)}>
+                onclick={on_select_record(ui, clusters, side, record.id)}>
                 <b>{ label }</b><span>{ offset }</span>
             </button>
         }

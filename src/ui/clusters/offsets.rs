@@ -42,7 +42,7 @@ fn table(ui: &Ui, clusters: &Clusters, topic: &MirroredTopic, group: Option<&Mir
     let tally = |tally: Tally| match tally.first {
         Some(id) => html! {
             <button class="button plain slim" title="Show the history of the first one"
-                onclick={on_select_record(ui, topic.source, id)}>{ text::format_number(tally.count) }</button>
+                onclick={on_select_record(ui, clusters, topic.source, id)}>{ text::format_number(tally.count) }</button>
         },
         None => number(Some(tally.count)),
     };

@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use shore_lesson::code::Program;
 use shore_lesson::{Course, Library};
-use shore_page_model::state::{App, Dialog, Msg, ShownClient};
+use shore_page_model::state::{App, Dialog, Msg, ShownClient, View};
 use shore_sim::{Action, ClientAction, ClockAction};
 use yew::prelude::*;
 
@@ -31,7 +31,7 @@ pub fn lesson_panel(app: &App) -> Html {
     html! {
         if has_code {
             <CodePanel client={app.lesson_client().map(Rc::new)} awaits_prediction={app.awaits_prediction()}
-                is_hidden={app.is_editor_open || app.flow.is_shown} />
+                is_hidden={app.is_editor_open || app.view() == View::Flow} />
         }
     }
 }

@@ -11,9 +11,10 @@ use std::rc::Rc;
 
 use shore_experiment::compare::{Comparison, LETTERS, RunResult};
 use shore_page_model::protocol::{ProjectCommand, Start, ToWorker};
-use shore_page_model::state::{App, CompareMsg, CompareState, Msg, WorkerState};
+use shore_page_model::state::{App, CompareMsg, CompareState, Dialog, Msg, Question, WorkerState};
 use shore_sim::{Action, ClockAction};
 use shore_view::message::{Screen, encode};
+use wasm_bindgen_futures::spawn_local;
 use yew::prelude::*;
 
 use self::plan::Plan;
@@ -63,12 +64,12 @@ pub fn use_comparison(ui: &Ui, app: &App, start: &Start) {
     let was_running = !app.screen.clock.paused;
     let has_started = use_mut_ref(|| false);
     *has_started.borrow_mut() |= is_ready;
-    use_effect_with(state.is_shown && *has_started.borrow(), {
+    use_effect_with(app.is_comparing() && *has_started.borrow(), {
         let ui = ui.clone();
         move |&is_shown| {
             let pauses = is_shown && was_running;
             if is_shown {
-                ui.command(ProjectCommand::ReadScenario(None));
+                spawn_local(follow_stage(ui.clone()));
             }
             if pauses {
                 ui.command(Action::Clock(ClockAction::Pause));
@@ -80,16 +81,40 @@ pub fn use_comparison(ui: &Ui, app: &App, start: &Start) {
             }
         }
     });
-    let kept = (state.comparison.clone(), state.has_own_set_up, state.is_shown, state.results.runs.len(), is_ready);
+    let is_shown = app.is_comparing();
+    let kept = (state.comparison.clone(), state.has_own_set_up, is_shown, state.results.runs.len(), is_ready);
     use_effect_with(kept, {
         let ui = ui.clone();
         let state = state.clone();
         move |(.., is_ready)| {
-            if let Some(saved) = state.to_saved().filter(|_| *is_ready) {
+            if let Some(saved) = state.to_saved(is_shown).filter(|_| *is_ready) {
                 ui.command(ProjectCommand::KeepComparison(encode(&saved)));
             }
         }
     });
+}
+
+async fn follow_stage(ui: Ui) {
+    if let Some(scenario) = ui.link.ask_for_scenario(None).await {
+        ui.send(Msg::Compare(CompareMsg::FollowStage(scenario)));
+    }
+}
+
+/// Makes a stored run the scenario. A project has one comparison, so the visitor decides about the work in it.
+pub async fn compare_run(ui: Ui, state: Rc<CompareState>, run: u32) {
+    let Some(scenario) = ui.link.ask_for_scenario(Some(run)).await else { return };
+    let would_lose_work = state.would_lose_work(&scenario);
+    let message = Msg::Compare(CompareMsg::TakeRun(scenario));
+    if !would_lose_work {
+        return ui.send(message);
+    }
+    let dispatch = ui.dispatch.clone();
+    ui.open(Dialog::Confirm(Question {
+        title: "Delete the scenario of your comparison?",
+        text: "Compare has steps or a set-up that this run lacks. To keep them, cancel and duplicate the project first.",
+        action: "Delete and replace",
+        on_confirm: Rc::new(move || dispatch.dispatch(message.clone())),
+    }));
 }
 
 /// Shows a run of the results on the stage, at its end or at a point in time.

@@ -3,7 +3,8 @@
 use shore_experiment::compare::Comparison;
 use shore_experiment::report::Report;
 use shore_experiment::scenario::Scenario;
-use shore_page_model::state::{App, Msg, ReportFormat};
+use shore_page_model::state::CompareState;
+use shore_view::message::{Details, MetricsQuery, Query};
 use wasm_bindgen::prelude::*;
 use yew::prelude::*;
 
@@ -41,24 +42,14 @@ pub fn save_picture(report: &Report) {
     save_svg_as_png(&format!("{}.png", report.title), &report.to_svg());
 }
 
-/// Exports the Metrics tab when the worker has sent the scenario of the run.
-#[hook]
-pub fn use_metrics_report(ui: &Ui, app: &App) {
-    let ui = ui.clone();
-    let charts = app.charts.clone().unwrap_or_default();
-    let compare = app.compare.clone();
-    use_effect_with(app.metrics_report.clone(), move |request| {
-        let Some((format, Some(run))) = request else { return };
-        let of_comparison = compare.open_run.zip(compare.played.as_ref());
-        let run =
-            of_comparison.map_or_else(|| Scenario::parse(run), |((variant, _), played)| played.scenario_of(variant));
-        let report = Report::of_metrics(&projects::title(), &run.unwrap_or_default(), &charts);
-        match format {
-            ReportFormat::Markdown => copy_markdown(&ui, &report, None),
-            ReportFormat::Picture => save_picture(&report),
-        }
-        ui.send(Msg::ReportMetrics(None));
-    });
+/// The report of the Metrics tab. `None` if no cluster runs.
+pub async fn metrics_report(ui: &Ui, query: MetricsQuery, compare: &CompareState) -> Option<Report> {
+    let Ok(Details::Metrics(charts)) = ui.link.ask(Query::Metrics(query)).await else { return None };
+    let run = match compare.open_run.zip(compare.played.as_ref()) {
+        Some(((variant, _), played)) => played.scenario_of(variant),
+        None => Scenario::parse(&ui.link.ask_for_scenario(None).await?.run),
+    };
+    Some(Report::of_metrics(&projects::title(), &run.unwrap_or_default(), &charts))
 }
 
 pub fn share_dialog(comparison: &Comparison) -> Html {

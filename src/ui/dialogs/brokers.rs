@@ -3,6 +3,7 @@
 use std::rc::Rc;
 
 use shore_base::Duration;
+use shore_sim::settings::Unit;
 use shore_sim::{Action, RestartAction, ZoneAction, divide_among_racks};
 use shore_view::message::Zone;
 use shore_view::text;
@@ -106,7 +107,7 @@ pub fn ZoneLatency(props: &LatencyProps) -> Html {
                     </select>
                 </label>
                 <label class="field"><span>{ "One way (ms)" }</span>
-                    <Input kind="number" name="latency" min="0" max="1000" step="any" value="2" />
+                    <Input unit={Unit::Millis} name="latency" min="0" max="1000" step="any" value="2" />
                 </label>
             </div>
             <p class="small muted">{ "Within a zone, a message needs 1 ms. A round trip takes twice as long." }</p>
@@ -126,7 +127,8 @@ pub fn rolling_restart() -> Html {
                 { "The next one follows when all replicas are in sync." }
             </p>
             <label class="field"><span>{ "Downtime of each broker (s)" }</span>
-                <Input kind="number" name="downtime" min="0" max="3600" placeholder="as short as possible" value="" />
+                <Input unit={Unit::Seconds} name="downtime" min="0" max="3600"
+                    placeholder="as short as possible" value="" />
                 <small>{ "The time that a real machine needs to come back, such as 60 for a reboot." }</small>
             </label>
         </Frame>

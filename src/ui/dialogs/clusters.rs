@@ -5,6 +5,7 @@ use std::rc::Rc;
 use shore_base::Duration;
 use shore_page_model::state::Msg;
 use shore_page_model::state::mirror_form::{self, MirrorChoices};
+use shore_sim::settings::Unit;
 use shore_sim::{Action, ClusterAction};
 use shore_tools::parse_properties;
 use shore_view::message::{Clusters, LinkState, Side};
@@ -51,10 +52,11 @@ pub fn link(link: LinkState) -> Html {
         <Frame title="The link between the clusters" action="Set" {onsubmit}>
             <div class="pair">
                 <label class="field"><span>{ "Latency, one way (ms)" }</span>
-                    <Input kind="number" name="latency" min="1" max="5000" step="any" value={millis} />
+                    <Input unit={Unit::Millis} name="latency" min="1" max="5000" step="any" value={millis} />
                 </label>
                 <label class="field"><span>{ "Bandwidth (kB/s)" }</span>
-                    <Input kind="number" name="bandwidth" min="1" step="any" placeholder="no limit" value={kilobytes} />
+                    <Input unit={Unit::Kilobytes} name="bandwidth" min="1" step="any"
+                        placeholder="no limit" value={kilobytes} />
                 </label>
             </div>
             <p class="small muted">{ "Each direction has this bandwidth." }</p>

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use shore_sim::settings::config_value;
 use shore_view::message::Config;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
@@ -15,6 +16,13 @@ pub struct Row {
     pub number: u32,
     pub name: Rc<str>,
     pub value: Rc<str>,
+}
+
+impl Row {
+    /// The name, and the value as Kafka expects it. The broker refuses a value that cannot be converted.
+    pub fn entry(&self) -> (String, String) {
+        (self.name.to_string(), config_value(&self.name, &self.value).unwrap_or_else(|_| self.value.to_string()))
+    }
 }
 
 /// Numbers the rows from `first` on.
@@ -102,7 +110,9 @@ fn config_row(props: &ConfigRowsProps, configs: &Rc<Vec<Config>>, index: usize) 
                 title="Use the default" onclick={remove}>
                 { "×" }
             </button>
-            if let Some(definition) = definition {
+            if let Err(error) = config_value(&row.name, &row.value) {
+                <small class="failing">{ error.to_string() }</small>
+            } else if let Some(definition) = definition {
                 <small>{ definition.documentation.clone() }</small>
             }
         </div>

@@ -2,6 +2,7 @@
 
 use shore_page_model::protocol::Command;
 use shore_page_model::state::{Dialog, Msg, command_line};
+use shore_sim::settings::Unit;
 use shore_sim::{Action, ClockAction};
 use wasm_bindgen::prelude::*;
 use web_sys::{Element, HtmlDialogElement, HtmlInputElement, HtmlSelectElement, HtmlTextAreaElement};
@@ -60,13 +61,16 @@ struct LockedFields(&'static [&'static str]);
 pub struct Form(Element);
 
 impl Form {
+    /// A time or a size is returned as a number in the unit of its field.
     pub fn text(&self, name: &str) -> String {
-        let control = self.0.query_selector(&format!("[name='{name}']")).ok().flatten();
-        control.map_or(String::new(), |control| {
+        self.control(name).map_or(String::new(), |control| {
             if let Some(input) = control.dyn_ref::<HtmlInputElement>() {
                 // Browsers accept `6.0` and `1e1` as whole numbers.
                 let value = input.value();
-                if input.type_() == "number" && value.contains(['.', 'e', 'E']) {
+                let symbol = input.get_attribute("data-unit");
+                if let Some(unit) = Unit::ALL.into_iter().find(|unit| symbol.as_deref() == Some(unit.symbol())) {
+                    unit.convert(&value).unwrap_or(value)
+                } else if input.type_() == "number" && value.contains(['.', 'e', 'E']) {
                     input.value_as_number().to_string()
                 } else {
                     value
@@ -94,8 +98,16 @@ impl Form {
     }
 
     pub fn checked(&self, name: &str) -> bool {
-        let control = self.0.query_selector(&format!("[name='{name}']")).ok().flatten();
-        control.and_then(|control| control.dyn_into::<HtmlInputElement>().ok()).is_some_and(|input| input.checked())
+        let input = self.control(name).and_then(|control| control.dyn_into::<HtmlInputElement>().ok());
+        input.is_some_and(|input| input.checked())
+    }
+
+    pub fn has(&self, name: &str) -> bool {
+        self.control(name).is_some()
+    }
+
+    fn control(&self, name: &str) -> Option<Element> {
+        self.0.query_selector(&format!("[name='{name}']")).ok().flatten()
     }
 }
 
@@ -111,8 +123,7 @@ pub fn Frame(props: &FrameProps) -> Html {
         let equivalent = equivalent.setter();
         Callback::from(move |()| {
             let command = onsubmit.as_ref().zip(node.cast()).and_then(|(onsubmit, dialog)| onsubmit.emit(Form(dialog)));
-            let action = if let Some(Command::Act(text)) = command { text.parse().ok() } else { None };
-            equivalent.set(action.as_ref().and_then(command_line::equivalent));
+            equivalent.set(command.as_ref().and_then(Command::action).and_then(command_line::equivalent));
         })
     };
     use_effect({
@@ -234,10 +245,13 @@ pub struct InputProps {
     pub name: &'static str,
     #[prop_or("text")]
     pub kind: &'static str,
+    /// A time or a size, which also accepts other units, as in `1h`. `min`, `max` and `step` apply to it as to a number.
+    #[prop_or_default]
+    pub unit: Option<Unit>,
     /// The initial value.
     pub value: AttrValue,
     #[prop_or_default]
-    pub min: Option<&'static str>,
+    pub min: Option<AttrValue>,
     #[prop_or_default]
     pub max: Option<AttrValue>,
     #[prop_or_default]
@@ -262,10 +276,31 @@ pub fn Input(props: &InputProps) -> Html {
     let readonly = use_context().is_some_and(|LockedFields(names)| names.contains(&props.name));
     let title = readonly.then_some("This is a part of the problem, so it cannot be changed");
     let value = if readonly { props.value.clone() } else { (*value).clone() };
+    let node = use_node_ref();
+    let problem = props.unit.filter(|_| !value.is_empty()).and_then(|unit| check_amount(props, unit, &value).err());
+    use_effect_with((problem, node.clone()), |(problem, node)| {
+        if let Some(input) = node.cast::<HtmlInputElement>() {
+            input.set_custom_validity(problem.as_deref().unwrap_or_default());
+        }
+    });
     html! {
-        <input type={props.kind} name={props.name} required={props.placeholder.is_none()} autocomplete="off"
-            min={props.min} max={props.max.clone()} step={props.step} list={props.list} placeholder={props.placeholder}
+        <input ref={node} type={props.kind} name={props.name} required={props.placeholder.is_none()} autocomplete="off"
+            min={props.min.clone()} max={props.max.clone()} step={props.step} list={props.list}
+            placeholder={props.placeholder} data-unit={props.unit.map(Unit::symbol)}
             {value} {readonly} {title} {oninput} />
+    }
+}
+
+/// The browser checks only the fields of plain numbers.
+fn check_amount(props: &InputProps, unit: Unit, text: &str) -> Result<(), String> {
+    let amount: f64 = unit.convert(text)?.parse().unwrap_or_default();
+    let limit = |limit: &Option<AttrValue>| limit.as_ref()?.parse::<f64>().ok();
+    let symbol = unit.symbol();
+    match (limit(&props.min), limit(&props.max)) {
+        (Some(min), _) if amount < min => Err(format!("The minimum is {min} {symbol}.")),
+        (_, Some(max)) if amount > max => Err(format!("The maximum is {max} {symbol}.")),
+        _ if props.step.is_none() && amount.fract() != 0.0 => Err(format!("This must be a whole number of {symbol}.")),
+        _ => Ok(()),
     }
 }
 

@@ -95,9 +95,9 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
             }
         }
         Dialog::NewTopic => {
-            html! { <NewTopic configs={app.defaults.clone()} brokers={app.screen.brokers().count()} /> }
+            html! { <NewTopic brokers={app.screen.brokers().count()} /> }
         }
-        Dialog::AlterConfigs { topic } => alter_configs(app, topic),
+        Dialog::AlterConfigs { topic } => html! { <EditConfigs topic={topic.clone()} /> },
         Dialog::CreatePartitions { topic } => {
             let current = app.screen.topic(topic).map_or(0, |topic| topic.partitions.len() as i32);
             html! { <AddPartitions topic={topic.clone()} {current} /> }
@@ -148,7 +148,7 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
             html! { if let Some(topic) = app.screen.topic(topic).cloned() { <Import {topic} {is_paused} /> } }
         }
         Dialog::StackTrace(trace) => records::stack_trace(trace),
-        Dialog::DeleteTopic { topic } => confirm_topic_deletion(topic),
+        Dialog::DeleteTopic { topic } => confirm_topic_deletion(app, topic),
         Dialog::Confirm(question) => ask(question),
         Dialog::NewFault => match &app.screen.live {
             Some(live) => super::live::faults::dialog(ui, &app.screen, live),
@@ -162,7 +162,8 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
         Dialog::StreamsConfigs { application } => streams::configs(application, &app.flow),
         Dialog::RollingRestart => brokers::rolling_restart(),
         Dialog::RunUntil => html! { <RunUntil choices={until::choices(&app.screen)} /> },
-        Dialog::Share => html! { <ShareDialog share={app.share.clone()} /> },
+        Dialog::Share => html! { <ShareDialog /> },
+        Dialog::ShareRun(run) => html! { <ShareDialog run={*run} /> },
         Dialog::Examples => examples::gallery(ui, projects::can_create(app)),
         Dialog::Projects => html! { <AllProjects storage={app.screen.storage.clone()} /> },
         Dialog::RenameProject => html! { <RenameProject /> },
@@ -170,15 +171,13 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
         Dialog::Step(choice) => html! {
             if let Some(comparison) = app.compare.comparison.clone() { <StepDialog {comparison} choice={*choice} /> }
         },
-        Dialog::ShareComparison => app.compare.played.as_deref().map(share_dialog).unwrap_or_default(),
+        Dialog::ShareComparison => {
+            let comparison = app.compare.played.as_deref().or(app.compare.comparison.as_deref());
+            comparison.map(share_dialog).unwrap_or_default()
+        }
         Dialog::Code(name) => super::code::dialog(app, name.as_deref()),
         Dialog::Help => html! { <Help /> },
     }
-}
-
-fn alter_configs(app: &App, topic: &Rc<str>) -> Html {
-    let configs = app.configs.as_ref().filter(|(owner, _)| owner == topic).map(|(_, configs)| configs.clone());
-    html! { <EditConfigs topic={topic.clone()} {configs} /> }
 }
 
 fn assign_racks(app: &App) -> Html {
@@ -204,10 +203,12 @@ fn reassign(app: &App, topic: &Rc<str>, partition: i32) -> Html {
     html! { <Reassign topic={topic.clone()} {partition} {replicas} {brokers} /> }
 }
 
-fn confirm_topic_deletion(topic: &str) -> Html {
+fn confirm_topic_deletion(app: &App, topic: &str) -> Html {
+    let cluster = app.screen.clusters.as_ref().map(|both| format!(" in {}", both.site(both.shown).name));
+    let title = format!("Delete topic {topic}{}?", cluster.unwrap_or_default());
     let text = "This deletes all its records. If a producer still sends to this topic, the broker creates it again.";
     let command = Command::from(Action::Admin(AdminAction::DeleteTopic { name: topic.to_owned() }));
-    html! { <Confirm title={format!("Delete topic {topic}?")} {text} action="Delete" {command} /> }
+    html! { <Confirm {title} {text} action="Delete" {command} /> }
 }
 
 fn ask(question: &Question) -> Html {

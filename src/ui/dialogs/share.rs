@@ -2,13 +2,14 @@
 
 use std::rc::Rc;
 
-use shore_view::message::Share;
+use shore_page_model::protocol::ProjectCommand;
+use shore_view::message::{Details, LEFT_OUT, Query};
 use shore_view::text;
 use yew::prelude::*;
 
 use super::frame::Frame;
 use crate::ui::browser;
-use crate::ui::context::{Ui, use_ui};
+use crate::ui::context::{Ui, use_loaded, use_ui};
 use crate::ui::projects;
 use crate::ui::router::use_current_route;
 use crate::ui::site::Route;
@@ -18,13 +19,18 @@ const MAX_LINK_BYTES: usize = 6_000;
 
 #[derive(PartialEq, Properties)]
 pub struct ShareProps {
-    /// `None` until the worker has replied.
-    pub share: Option<Rc<Share>>,
+    /// A stored run. Without one, the dialog shares the current run.
+    #[prop_or_default]
+    pub run: Option<u32>,
 }
 
 #[component]
 pub fn ShareDialog(props: &ShareProps) -> Html {
     let ui = use_ui();
+    let details = use_loaded(Some(props.run), async |link, run| {
+        let id = run.map_or_else(|| link.query(Query::Share), |run| link.command(ProjectCommand::ShareRun(run).into()));
+        link.details_of(id).await
+    });
     let lesson = Some(use_current_route().cluster()).filter(|route| matches!(route, Route::Lesson { .. }));
     html! {
         <Frame title="Share" wide=true>
@@ -33,7 +39,10 @@ pub fn ShareDialog(props: &ShareProps) -> Html {
                 { link("Link to this lesson", &lesson) }
                 { embed_code("HTML that embeds this lesson", &lesson) }
             }
-            if let Some(share) = &props.share {
+            if let Some(Err(error)) = &details {
+                <p class="form-error" role="alert">{ error }</p>
+            }
+            if let Some(Ok(Details::Share(share))) = &details {
                 if share.has_password {
                     <p class="failing" role="alert">
                         { "This run seems to contain a password. Everybody who gets a link can read it." }
@@ -46,10 +55,10 @@ pub fn ShareDialog(props: &ShareProps) -> Html {
                 } }
                 <h3>{ "A new cluster like this one" }</h3>
                 <p>
-                    { "It has the same topics and replicas, simulated clients, ACLs, quotas, node faults and tables, \
-                       the connectors of running workers, and the running Kafka Streams code. \
-                       It lacks your programs and commands, records, schemas, history, dynamic broker configs, users, \
-                       clock drift, and client or request faults." }
+                    { "It has the same topics and replicas, simulated clients, configs, ACLs, quotas, node faults and \
+                       tables, the connectors of running workers, and the running Kafka Streams code. \
+                       It lacks clock drift, and the faults of clients and requests. " }
+                    { LEFT_OUT }
                 </p>
                 { link("Link to a new cluster", &Route::shared(share.brokers, &share.script)) }
             }

@@ -3,6 +3,7 @@
 use std::rc::Rc;
 
 use shore_base::Collect;
+use shore_sim::settings::Unit;
 use shore_sim::{Action, AdminAction};
 use shore_view::message::SharePartition;
 use yew::prelude::*;
@@ -33,7 +34,7 @@ pub fn ShareGroupConfigs(props: &ShareGroupProps) -> Html {
     html! {
         <Frame title={format!("Configs of {}", props.group)} action="Save" {onsubmit}>
             <label class="field"><span>{ "Lock duration (ms)" }</span>
-                <Input kind="number" name="lock" min="1" value={lock} />
+                <Input unit={Unit::Millis} name="lock" min="1" value={lock} />
                 <small>{ "share.record.lock.duration.ms: how long a member can hold a record (15 to 60 s)." }</small>
             </label>
             <label class="field"><span>{ "Delivery limit" }</span>

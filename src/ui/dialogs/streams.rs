@@ -5,6 +5,7 @@ use std::rc::Rc;
 use shore_base::Collect;
 use shore_page_model::protocol::Command;
 use shore_page_model::state::FlowState;
+use shore_sim::settings::Unit;
 use shore_streams::{CONFIGS, Values};
 use shore_view::message::StreamsCommand;
 use yew::prelude::*;
@@ -41,7 +42,8 @@ pub fn configs(application: &Rc<str>, state: &FlowState) -> Html {
             Values::From(_) | Values::Topic => {
                 let placeholder =
                     if name == "commit.interval.ms" { "30000, or 100 with exactly-once" } else { default };
-                html! { <Input {name} value={value.unwrap_or_default().to_owned()} {placeholder} /> }
+                let value = value.unwrap_or_default().to_owned();
+                html! { <Input {name} unit={Unit::of_config(name)} {value} {placeholder} /> }
             }
         };
         let note = (name == "isolation.level").then_some(", without exactly-once");

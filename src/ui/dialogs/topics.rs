@@ -8,13 +8,13 @@ use shore_sim::{Action, AdminAction};
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
-use super::configs::{ConfigRows, next_number, rows};
+use super::configs::{ConfigRows, Row, next_number, rows};
 use super::frame::{Form, Frame, Input, OnSubmit};
 use super::{LoadedConfigs, use_preset};
+use crate::ui::context::use_configs;
 
 #[derive(PartialEq, Properties)]
 pub struct NewTopicProps {
-    pub configs: LoadedConfigs,
     /// The number of brokers.
     pub brokers: usize,
 }
@@ -54,6 +54,7 @@ impl Default for TopicFields {
 
 #[component]
 pub fn NewTopic(props: &NewTopicProps) -> Html {
+    let configs = use_configs(None, ());
     let preset = use_preset(|action| match action {
         Action::Admin(AdminAction::CreateTopic { name, partitions, replication, config, .. }) => {
             Some(TopicFields {
@@ -82,7 +83,7 @@ pub fn NewTopic(props: &NewTopicProps) -> Html {
                 partitions: form.text("partitions").parse().unwrap_or(-1),
                 replication: form.text("replicas").parse().unwrap_or(-1),
                 assignment: Vec::new(),
-                config: overrides.iter().map(|row| (row.name.to_string(), row.value.trim().to_owned())).collect_map(),
+                config: overrides.iter().map(Row::entry).collect_map(),
             };
             Some(Action::Admin(create).into())
         })
@@ -127,25 +128,31 @@ pub fn NewTopic(props: &NewTopicProps) -> Html {
                     }) }
                 </select>
             </label>
-            <ConfigRows configs={props.configs.clone()} rows={(*overrides).clone()} {onchange} />
+            <ConfigRows {configs} rows={(*overrides).clone()} {onchange} />
         </Frame>
     }
 }
 
 #[derive(PartialEq, Properties)]
-pub struct ConfigsProps {
+pub struct EditConfigsProps {
     pub topic: Rc<str>,
-    pub configs: LoadedConfigs,
 }
 
 #[component]
-pub fn EditConfigs(props: &ConfigsProps) -> Html {
-    match &props.configs {
-        Some(_) => html! { <ConfigsForm topic={props.topic.clone()} configs={props.configs.clone()} /> },
+pub fn EditConfigs(props: &EditConfigsProps) -> Html {
+    let configs = use_configs(Some(props.topic.clone()), ());
+    match configs {
+        Some(_) => html! { <ConfigsForm topic={props.topic.clone()} {configs} /> },
         None => {
             html! { <Frame title={format!("Configs of {}", props.topic)}><p class="muted">{ "Loading" }</p></Frame> }
         }
     }
+}
+
+#[derive(PartialEq, Properties)]
+struct ConfigsProps {
+    topic: Rc<str>,
+    configs: LoadedConfigs,
 }
 
 /// Starts with the overrides that the topic had when the dialog opened.
@@ -180,7 +187,7 @@ fn ConfigsForm(props: &ConfigsProps) -> Html {
             let reset = initial.iter().filter(|(name, _)| !overrides.iter().any(|row| row.name == *name));
             let alter = AdminAction::AlterConfigs {
                 topic: topic.to_string(),
-                config: overrides.iter().map(|row| (row.name.to_string(), row.value.trim().to_owned())).collect_map(),
+                config: overrides.iter().map(Row::entry).collect_map(),
                 reset: reset.map(|(name, _)| name.to_string()).collect(),
             };
             Some(Action::Admin(alter).into())

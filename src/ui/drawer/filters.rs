@@ -2,14 +2,15 @@
 
 use std::rc::Rc;
 
-use shore_page_model::protocol::ProjectCommand;
-use shore_page_model::state::{Dialog, EventCategory, Filter, Msg, RANGES, ReportFormat, RequestKind, Tab};
+use shore_experiment::report::Report;
+use shore_page_model::state::{Dialog, EventCategory, Filter, Msg, RANGES, RequestKind, Tab};
 use shore_view::message::{OutcomeFilter, Query};
 use shore_view::text;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
 use super::HeadProps;
+use crate::ui::compare::report::{copy_markdown, metrics_report, save_picture};
 use crate::ui::context::Ui;
 use crate::ui::elements::{name_option, slim_button};
 use crate::ui::icons::{self, icon};
@@ -38,24 +39,33 @@ pub(super) fn of_tab(ui: &Ui, props: &HeadProps) -> Html {
         Tab::Records => record_filters(ui, props),
         Tab::Events => event_filters(ui, &props.filter),
         Tab::Metrics if props.has_zones && props.filter.shows_zone_traffic => metric_views(ui, &props.filter),
-        Tab::Metrics if props.has_runs => html! { <>{ metric_filters(ui, props) }{ report_buttons(ui) }</> },
+        Tab::Metrics if props.has_runs => html! { <>{ metric_filters(ui, props) }{ report_buttons(ui, props) }</> },
         Tab::Metrics => metric_filters(ui, props),
         Tab::Requests => html! { <>{ view_choice(ui, props) }{ request_filters(ui, &props.filter) }</> },
         Tab::Terminal | Tab::Runs => Html::default(),
     }
 }
 
-fn report_buttons(ui: &Ui) -> Html {
-    let on_report = |format| {
+fn report_buttons(ui: &Ui, props: &HeadProps) -> Html {
+    let on_report = |export: fn(&Ui, &Report)| {
+        let query = props.filter.metrics_query();
+        let compare = props.compare.clone();
         ui.on_click(move |ui| {
-            ui.send(Msg::ReportMetrics(Some(format)));
-            ui.command(ProjectCommand::ReadScenario(None));
+            let ui = ui.clone();
+            let query = query.clone();
+            let compare = compare.clone();
+            wasm_bindgen_futures::spawn_local(async move {
+                match metrics_report(&ui, query, &compare).await {
+                    Some(report) => export(&ui, &report),
+                    None => ui.notify("No cluster is running.", true),
+                }
+            });
         })
     };
     html! {
         <div class="group push">
-            { slim_button("Copy as Markdown", on_report(ReportFormat::Markdown)) }
-            { slim_button("Save picture", on_report(ReportFormat::Picture)) }
+            { slim_button("Copy as Markdown", on_report(|ui, report| copy_markdown(ui, report, None))) }
+            { slim_button("Save picture", on_report(|_, report| save_picture(report))) }
         </div>
     }
 }

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use shore_page_model::protocol::Command;
 use shore_page_model::state::RefreshKey;
-use shore_view::message::{Chart, Charts, History, MetricsQuery, Query, Series};
+use shore_view::message::{Chart, Charts, Details, History, MetricsQuery, Query, Series};
 use web_sys::Element;
 use yew::prelude::*;
 
@@ -20,7 +20,6 @@ const LESSON_LEAD_MICROS: u64 = 30_000_000;
 
 #[derive(PartialEq, Properties)]
 pub struct MetricsProps {
-    pub charts: Option<Rc<Charts>>,
     pub query: MetricsQuery,
     pub history: Rc<History>,
     /// The point in time that is shown. `None` at the live end.
@@ -32,13 +31,13 @@ pub struct MetricsProps {
 pub fn MetricCharts(props: &MetricsProps) -> Html {
     let ui = use_ui();
     let guide = ui.guide.clone();
-    use_query(Query::Metrics(props.query.clone()), props.refresh);
+    let details = use_query(Query::Metrics(props.query.clone()), props.refresh);
     let overlay = use_node_ref();
     let hovered = use_state_eq(|| None::<u64>);
     let history = &props.history;
     // A lesson cannot be rewound into its start script, but the charts show what has happened there.
     let lead = if guide.is_lesson { LESSON_LEAD_MICROS } else { 0 };
-    let charts = props.charts.clone().unwrap_or_default();
+    let charts = if let Some(Details::Metrics(charts)) = details.as_deref() { charts.clone() } else { Rc::default() };
     let end = history.end_micros;
     let axis = match &charts.window {
         Some(seconds) => seconds.start * 1_000_000..seconds.end * 1_000_000,

@@ -14,7 +14,7 @@ use std::iter::successors;
 use std::rc::Rc;
 
 use shore_base::Collect;
-use shore_page_model::state::{App, Filter, Msg, Selection, Tab};
+use shore_page_model::state::{App, CompareState, Filter, Msg, Selection, Tab, View};
 use shore_view::message::{Counts, SequenceFilter};
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlElement};
@@ -56,18 +56,26 @@ fn tabs(has_runs: bool) -> &'static [(Tab, &'static str)] {
     &TABS[usize::from(!source().gives_advice())..TABS.len() - usize::from(!has_runs)]
 }
 
-pub fn drawer(ui: &Ui, app: &App) -> Html {
+#[derive(PartialEq, Properties)]
+pub struct DrawerProps {
+    pub app: Rc<App>,
+}
+
+#[component]
+pub fn Drawer(DrawerProps { app }: &DrawerProps) -> Html {
+    let ui = use_ui();
+    // The list of records gets these with its rows, and the filters above it show them.
+    let counts = use_state_eq(Counts::default);
     let has_runs = !ui.guide.is_lesson && app.source.controls_time();
     let topics: Vec<_> =
         app.screen.topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect();
-    let counts = app.sent.as_ref().filter(|_| app.tab == Tab::Records).map(|page| page.counts).unwrap_or_default();
     let findings = app.screen.live.iter().flat_map(|live| &live.findings).filter(|it| !it.is_resolved).count();
     html! {
         <section class="drawer" aria-label="Records, events, metrics, requests and terminal">
             <DrawerHead filter={app.filter.clone()} tab={app.tab} clients={diagram_clients(app)} {topics}
-                {counts} {findings} {has_runs} has_zones={counts_zone_traffic(app)}
-                is_closed={app.is_drawer_closed} />
-            { tab_content(app) }
+                counts={*counts} compare={app.compare.clone()} {findings} {has_runs}
+                has_zones={counts_zone_traffic(app)} is_closed={app.is_drawer_closed} />
+            { tab_content(app, counts.setter()) }
         </section>
     }
 }
@@ -98,12 +106,12 @@ fn evidence_figure(app: &App) -> Html {
     let group = app.filter.evidence.as_ref().and_then(|(_, evidence)| evidence.group.clone());
     html! {
         if let Some(group) = group {
-            <Timeline {group} timeline={app.group_timeline.clone()} refresh={app.refresh_key(METRICS_REFRESH_MILLIS)} />
+            <Timeline key={&*group} group={group.clone()} refresh={app.refresh_key(METRICS_REFRESH_MILLIS)} />
         }
     }
 }
 
-fn tab_content(app: &App) -> Html {
+fn tab_content(app: &App, set_counts: UseStateSetter<Counts>) -> Html {
     let (selected_request, selected_record) = match app.selection {
         Some(Selection::Exchange { id }) => (Some(id), None),
         Some(Selection::Sent { id }) => (None, Some(id)),
@@ -111,12 +119,12 @@ fn tab_content(app: &App) -> Html {
     };
     let rewound_micros = (!app.screen.history.is_at_end).then_some(app.screen.clock.now_micros);
     match app.tab {
-        _ if app.is_drawer_closed || app.shows_comparison() => Html::default(),
+        _ if app.is_drawer_closed || app.view() == View::Compare => Html::default(),
         Tab::Advice => {
             html! { { for app.screen.live.iter().map(|live| html! { <AdviceList live={live.clone()} /> }) } }
         }
         Tab::Records => html! {
-            <SentList page={app.sent.clone()} filter={app.filter.clone()} selected={selected_record}
+            <SentList {set_counts} filter={app.filter.clone()} selected={selected_record}
                 refresh={app.refresh_key(RECORDS_REFRESH_MILLIS)} />
         },
         Tab::Events => html! {
@@ -124,11 +132,11 @@ fn tab_content(app: &App) -> Html {
                 linked={app.linked_event} />
         },
         Tab::Metrics if app.filter.shows_zone_traffic && counts_zone_traffic(app) => html! {
-            <ZoneTraffic zones={app.screen.zone_names()} rates={app.zone_rates.clone()} pricing={app.pricing}
+            <ZoneTraffic zones={app.screen.zone_names()} pricing={app.pricing}
                 refresh={app.refresh_key(METRICS_REFRESH_MILLIS)} />
         },
         Tab::Metrics => html! {
-            <MetricCharts charts={app.charts.clone()} query={app.filter.metrics_query()}
+            <MetricCharts query={app.filter.metrics_query()}
                 history={app.screen.history.clone()}
                 shown_micros={rewound_micros.or(app.marked_micros)}
                 refresh={app.refresh_key(METRICS_REFRESH_MILLIS)} />
@@ -139,7 +147,7 @@ fn tab_content(app: &App) -> Html {
                 has_requests={!app.log.is_empty()} selected={selected_request} figure={evidence_figure(app)} />
         },
         Tab::Runs => html! {
-            <RunList runs={app.runs.clone()} current={(!app.is_replay()).then_some(app.screen.history.branch)}
+            <RunList compare={app.compare.clone()} current={(!app.is_replay()).then_some(app.screen.history.branch)}
                 refresh={(app.refresh_key(METRICS_REFRESH_MILLIS), app.screen.clock.paused)} />
         },
         Tab::Terminal => html! {
@@ -161,6 +169,7 @@ struct HeadProps {
     topics: Vec<Rc<str>>,
     /// For the filters of the Records tab.
     counts: Counts,
+    compare: Rc<CompareState>,
     /// The findings that are not resolved.
     findings: usize,
 }

@@ -1,10 +1,11 @@
 //! The list of the records that producers have sent, with their outcomes.
 
+use shore_ledger::Counts;
 use std::rc::Rc;
 
 use shore_page_model::state::summary::outcomes;
 use shore_page_model::state::{Filter, RefreshKey, Selection};
-use shore_view::message::{OutcomeFilter, Query, RecordId, SentPage, SentQuery, SentRecord};
+use shore_view::message::{Details, OutcomeFilter, Query, RecordId, SentQuery, SentRecord};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -16,7 +17,7 @@ use crate::ui::record_text;
 
 #[derive(PartialEq, Properties)]
 pub struct SentListProps {
-    pub page: Option<Rc<SentPage>>,
+    pub set_counts: UseStateSetter<Counts>,
     pub filter: Filter,
     pub selected: Option<RecordId>,
     pub refresh: RefreshKey,
@@ -28,9 +29,12 @@ pub fn SentList(props: &SentListProps) -> Html {
     let (limit, onscroll) = use_row_count(&scroll);
     let filter = &props.filter;
     let query = SentQuery { filter: filter.outcome, topic: filter.topic.clone(), text: filter.text.clone(), limit };
-    use_query(Query::Sent(query), (!filter.is_frozen).then_some(props.refresh));
-    let rows = props.page.as_ref().map_or(&[][..], |page| &page.rows);
-    let empty_text = match props.page.as_ref().map(|page| filter.outcome.count(&page.counts)) {
+    let details = use_query(Query::Sent(query), (!filter.is_frozen).then_some(props.refresh));
+    let page = if let Some(Details::Sent(page)) = details.as_deref() { Some(page) } else { None };
+    let set_counts = props.set_counts.clone();
+    use_effect_with(page.map(|page| page.counts), move |counts| set_counts.set(counts.unwrap_or_default()));
+    let rows = page.map_or(&[][..], |page| &page.rows);
+    let empty_text = match page.map(|page| filter.outcome.count(&page.counts)) {
         None => "Loading",
         Some(_) if !source().sees_inside_clients() => "None of the newest records match. Topics has all records.",
         Some(0) if filter.outcome == OutcomeFilter::All && filter.topic.is_none() => {

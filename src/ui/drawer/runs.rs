@@ -6,17 +6,19 @@ use js_sys::Date;
 use shore_base::Duration;
 use shore_experiment::project::RunSummary;
 use shore_experiment::scenario::clock;
-use shore_page_model::protocol::{ProjectCommand, RunChoice};
+use shore_page_model::protocol::{ProjectCommand, ProjectDetails, RunChoice};
 use shore_page_model::state::summary::outcomes;
-use shore_page_model::state::{Dialog, Msg, RefreshKey};
+use shore_page_model::state::{CompareState, Dialog, RefreshKey};
+use wasm_bindgen_futures::spawn_local;
 use yew::prelude::*;
 
+use crate::ui::compare::compare_run;
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::projects::day_of;
 
 #[derive(PartialEq, Properties)]
 pub struct RunsProps {
-    pub runs: Rc<[RunSummary]>,
+    pub compare: Rc<CompareState>,
     /// The number of the run on the stage. `None` while that is a run of a comparison.
     pub current: Option<u32>,
     pub refresh: (RefreshKey, bool),
@@ -25,9 +27,17 @@ pub struct RunsProps {
 #[component]
 pub fn RunList(props: &RunsProps) -> Html {
     let ui = use_ui();
+    let runs = use_state_eq(Rc::<[RunSummary]>::default);
     use_effect_with(props.refresh, {
-        let ui = ui.clone();
-        move |_| ui.command(ProjectCommand::ListRuns)
+        let link = ui.link.clone();
+        let runs = runs.setter();
+        move |_| {
+            spawn_local(async move {
+                if let Some(ProjectDetails::Runs(all)) = link.ask_project(ProjectCommand::ListRuns).await {
+                    runs.set(all);
+                }
+            });
+        }
     });
     if props.current.is_none() {
         return html! { <p class="drawer-list muted" id="drawer-list">{ "Go back to the results first." }</p> };
@@ -46,27 +56,23 @@ pub fn RunList(props: &RunsProps) -> Html {
                         <th class="col-actions"><span class="sr-only">{ "Actions" }</span></th>
                     </tr>
                 </thead>
-                <tbody>{ for props.runs.iter().map(|run| row(&ui, run, Some(run.number) == props.current)) }</tbody>
+                <tbody>{ for runs.iter().map(|run| row(&ui, run, props)) }</tbody>
             </table>
         </div>
     }
 }
 
-fn row(ui: &Ui, run: &RunSummary, is_current: bool) -> Html {
+fn row(ui: &Ui, run: &RunSummary, props: &RunsProps) -> Html {
     let number = run.number;
+    let is_current = props.current == Some(number);
     let started = if is_current { "On the stage".to_owned() } else { start_time(run.started_millis) };
     let button = |label: &'static str, onclick: Callback<MouseEvent>| {
         let name = format!("{label}: run {number}");
         html! { <button class="button plain slim" aria-label={name} {onclick}>{ label }</button> }
     };
-    let share = if is_current {
-        ui.on_open(Dialog::Share)
-    } else {
-        ui.on_click(move |ui| {
-            ui.command(ProjectCommand::ShareRun(number));
-            ui.send(Msg::SetDialog(Some(Dialog::Share)));
-        })
-    };
+    let share = ui.on_open(if is_current { Dialog::Share } else { Dialog::ShareRun(number) });
+    let state = props.compare.clone();
+    let compare = ui.on_click(move |ui| spawn_local(compare_run(ui.clone(), state.clone(), number)));
     let step = |(index, (at, about)): (usize, &(String, String))| {
         html! { <>{ (index > 0).then_some(", ") }<code class="muted">{ at }</code>{ " " }{ about }</> }
     };
@@ -94,7 +100,7 @@ fn row(ui: &Ui, run: &RunSummary, is_current: bool) -> Html {
                     { button("Open", ui.on_command(ProjectCommand::Begin(RunChoice::Stored(number)))) }
                 }
                 { button("Share", share) }
-                { button("Compare", ui.on_command(ProjectCommand::ReadScenario(Some(number)))) }
+                { button("Compare", compare) }
             </td>
         </tr>
     }

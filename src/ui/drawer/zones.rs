@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_page_model::state::{Msg, RefreshKey};
-use shore_view::message::{Pricing, Purpose, Query, ZoneRates};
+use shore_view::message::{Details, Pricing, Purpose, Query, ZoneRates};
 use shore_view::text;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
@@ -15,7 +15,6 @@ use crate::ui::elements::table_head;
 #[derive(PartialEq, Properties)]
 pub struct ZoneTrafficProps {
     pub zones: Vec<Rc<str>>,
-    pub rates: Option<Rc<ZoneRates>>,
     pub pricing: Pricing,
     pub refresh: RefreshKey,
 }
@@ -23,8 +22,8 @@ pub struct ZoneTrafficProps {
 #[component]
 pub fn ZoneTraffic(props: &ZoneTrafficProps) -> Html {
     let ui = use_ui();
-    use_query(Query::ZoneRates, props.refresh);
-    let rates = props.rates.clone().unwrap_or_default();
+    let details = use_query(Query::ZoneRates, props.refresh);
+    let rates = if let Some(Details::ZoneRates(rates)) = details.as_deref() { rates.clone() } else { Rc::default() };
     html! {
         <div class="drawer-list zone-traffic" id="drawer-list" tabindex="0" role="tabpanel" aria-label="Metrics">
             <section>

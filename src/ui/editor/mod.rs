@@ -10,7 +10,7 @@ use js_sys::Function;
 use serde::Deserialize;
 use shore_lesson::LessonText;
 use shore_lesson::challenge::{ChallengeText, ProgramLine, ProgramLineKind, SourceFile};
-use shore_page_model::state::{App, ChallengeMsg, FlowMsg, Msg};
+use shore_page_model::state::{App, ChallengeMsg, FlowMsg, Msg, View};
 use shore_sim::{Action, TerminalAction};
 use shore_view::message::StreamsCommand;
 use wasm_bindgen::prelude::*;
@@ -32,7 +32,7 @@ pub fn editor(app: &App, lesson: Option<AttrValue>) -> Html {
         _ => CodeOwner::Temporary,
     };
     html! {
-        <section class="editor-pane" aria-label="Code" hidden={!app.is_editor_open || app.shows_comparison()}>
+        <section class="editor-pane" aria-label="Code" hidden={!app.is_editor_open || app.view() == View::Compare}>
             <Container {owner} is_shown={app.is_editor_open} />
             { replayed_output(app).unwrap_or_default() }
         </section>
@@ -50,9 +50,9 @@ extern "C" {
     #[wasm_bindgen(js_namespace = editorPane, js_name = discardTemporary)]
     pub fn discard_temporary_programs();
 
-    /// Stores the temporary programs as those of a new project.
-    #[wasm_bindgen(js_namespace = editorPane, js_name = keepTemporary)]
-    pub fn keep_temporary_programs(store: &str);
+    /// The programs of a link or of a lesson, as a project stores them.
+    #[wasm_bindgen(js_namespace = editorPane, js_name = temporaryPrograms)]
+    pub fn temporary_programs() -> Option<String>;
 
     /// `on_update` gets the report of each run, or a string with the reason why the test has ended. Returns a function
     /// that stops the test.
@@ -148,10 +148,7 @@ fn Container(ContainerProps { owner, is_shown }: &ContainerProps) -> Html {
 
 fn set_programs(owner: &CodeOwner) {
     match owner {
-        CodeOwner::Sandbox => {
-            let key = format!("{} programs", projects::current());
-            set_lesson(Some(&key), js_sys::Array::new().into(), JsValue::UNDEFINED);
-        }
+        CodeOwner::Sandbox => set_lesson(Some(&projects::current()), js_sys::Array::new().into(), JsValue::UNDEFINED),
         CodeOwner::Temporary => set_lesson(None, js_sys::Array::new().into(), JsValue::UNDEFINED),
         CodeOwner::Lesson(name, text) => {
             let samples = text.header.samples.iter().map(|name| (name, None));
@@ -178,7 +175,7 @@ fn handle_event(ui: &Ui, owner: &CodeOwner, event: CodeEvent) {
         (_, CodeEvent::RunTopology(id, source)) => {
             let configs = if *owner == CodeOwner::Sandbox { saved_configs(&id) } else { Default::default() };
             let command = StreamsCommand::Run(source, configs);
-            ui.send(Msg::Flow(FlowMsg::Show(true)));
+            ui.send(Msg::ShowView(View::Flow));
             return send_command(ui, id, command);
         }
         (CodeOwner::Lesson(..), CodeEvent::TestEnded { file, passed }) => {

@@ -70,9 +70,12 @@ pub fn TopologyPane(TopologyProps { state, is_paused }: &TopologyProps) -> Html 
     use_effect_with((selected.map(|it| it.line), error_line), |&(selected, error)| mark_lines(selected, error));
 
     let saved = state.applications.iter().filter(|_| state.is_stored).map(|it| (it.id.clone(), it.configs.clone()));
-    use_effect_with(Vec::from_iter(saved), |all| {
-        for (id, configs) in all {
-            browser::store(&configs_key(id), Some(&browser::to_base64(&encode(configs))));
+    use_effect_with(Vec::from_iter(saved), {
+        let ui = ui.clone();
+        move |all| {
+            for (id, configs) in all {
+                projects::save_editor_entry(&ui, &configs_key(id), &browser::to_base64(&encode(configs)));
+            }
         }
     });
 
@@ -117,11 +120,11 @@ pub fn send_command(ui: &Ui, application: Rc<str>, command: StreamsCommand) {
 
 /// A reload restores only running instances. The configs of a stopped application stay in the browser, like its code.
 pub fn saved_configs(id: &str) -> BTreeMap<String, String> {
-    browser::load(&configs_key(id)).and_then(|text| decode(&browser::from_base64(&text))).unwrap_or_default()
+    projects::editor_entry(&configs_key(id)).and_then(|text| decode(&browser::from_base64(&text))).unwrap_or_default()
 }
 
 fn configs_key(id: &str) -> String {
-    format!("{} configs {id}", projects::current())
+    format!("configs {id}")
 }
 
 fn printed_lines(application: &Application) -> String {

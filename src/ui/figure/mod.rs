@@ -40,10 +40,10 @@ pub fn figure(ui: &Ui, app: &App, figure: &Figure) -> Html {
             };
         }
         Figure::Bytes(topic) => html! {
-            <Formats topic={topic.clone()} samples={app.samples.clone()} refresh={app.refresh_key(REFRESH_MILLIS)} />
+            <Formats key={&**topic} topic={topic.clone()} refresh={app.refresh_key(REFRESH_MILLIS)} />
         },
         Figure::Segments(topic) => html! {
-            <Segments topic={topic.clone()} files={app.segments.clone()} refresh={app.refresh_key(REFRESH_MILLIS)} />
+            <Segments key={&**topic} topic={topic.clone()} refresh={app.refresh_key(REFRESH_MILLIS)} />
         },
     };
     let errors = app.screen.producers.iter().filter_map(|producer| {

@@ -1,9 +1,7 @@
 //! The segments of a partition as files, with a mark for each record.
 
-use std::rc::Rc;
-
 use shore_page_model::state::RefreshKey;
-use shore_view::message::{Query, SegmentFile, SegmentFiles};
+use shore_view::message::{Details, Query, SegmentFile, SegmentFiles};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -15,14 +13,13 @@ const MAX_MARKS: u64 = 240;
 #[derive(PartialEq, Properties)]
 pub struct Props {
     pub topic: String,
-    pub files: Rc<SegmentFiles>,
     pub refresh: RefreshKey,
 }
 
 #[component]
 pub fn Segments(props: &Props) -> Html {
-    use_query(Query::Segments(props.topic.clone()), props.refresh);
-    let all = &*props.files;
+    let details = use_query(Query::Segments(props.topic.clone()), props.refresh);
+    let Some(Details::Segments(all)) = details.as_deref() else { return Html::default() };
     let Some(oldest) = all.files.first() else {
         return html! { <p class="empty-list">{ format!("No running broker has {}", props.topic) }</p> };
     };

@@ -1,9 +1,7 @@
 //! A sequence diagram. Time runs downwards, and beside a Produce request stand the batches that it has left in the log.
 
-use std::rc::Rc;
-
 use shore_page_model::state::{App, Guide, RefreshKey, RequestKind};
-use shore_view::message::{Append, AppendedBatch, Arrow, Query, Sequence, SequenceFilter};
+use shore_view::message::{Append, AppendedBatch, Arrow, Details, Query, Sequence, SequenceFilter};
 use yew::prelude::*;
 
 use super::REFRESH_MILLIS;
@@ -11,29 +9,28 @@ use crate::ui::context::{use_query, use_ui};
 use crate::ui::live::clock::time_text;
 
 pub fn sequence_diagram(app: &App, filter: SequenceFilter, is_frozen: bool) -> Html {
-    let sequence = app.sequences.get(&filter).cloned().unwrap_or_default();
     let refresh = (!is_frozen).then(|| app.refresh_key(REFRESH_MILLIS));
-    html! { <Diagram {filter} {sequence} {refresh} /> }
+    html! { <Diagram {filter} {refresh} /> }
 }
 
 #[derive(PartialEq, Properties)]
 struct Props {
     filter: SequenceFilter,
-    sequence: Rc<Sequence>,
     refresh: Option<RefreshKey>,
 }
 
 #[component]
 fn Diagram(props: &Props) -> Html {
     let ui = use_ui();
-    use_query(Query::Sequence(props.filter.clone()), props.refresh);
-    let Sequence { participants, arrows } = &*props.sequence;
+    let details = use_query(Query::Sequence(props.filter.clone()), props.refresh);
+    let Some(Details::Sequence(_, sequence)) = details.as_deref() else { return Html::default() };
+    let Sequence { participants, arrows } = sequence;
     if arrows.is_empty() {
         return html! { <p class="empty-list">{ "No recent requests to draw" }</p> };
     }
     // With more participants, the arrows need the room.
     let shows_log = participants.len() == 2 && arrows.iter().any(|arrow| arrow.append.is_some());
-    let rows = (0..arrows.len()).map(|index| row(&ui.guide, &props.sequence, index, shows_log));
+    let rows = (0..arrows.len()).map(|index| row(&ui.guide, sequence, index, shows_log));
     html! {
         <div class={classes!("sequence", shows_log.then_some("with-log"))} tabindex="0" role="group"
             aria-label="Sequence diagram, oldest first" style={format!("--gaps:{}", participants.len().max(2) - 1)}>

@@ -13,7 +13,7 @@ mod viewport;
 use std::rc::Rc;
 
 use shore_page_model::protocol::Start;
-use shore_page_model::state::{App, FlowMsg, FlowState, Msg};
+use shore_page_model::state::{App, FlowState, Msg, View, ViewChoice};
 use shore_view::message::{FlowFocus, Query, Screen};
 use shore_view::text;
 use yew::prelude::*;
@@ -92,24 +92,24 @@ pub fn use_flow_updates(ui: &Ui, app: &App, start: &Start) {
     // A link with an application opens this view, because the Brokers view does not show topologies.
     let is_link = matches!(start, Start::Shared { .. } | Start::Recorded(_));
     let has_switched = use_mut_ref(|| false);
-    use_effect_with(is_link && has_application(&app.screen), {
+    use_effect_with(is_link && !app.is_comparing() && has_application(&app.screen), {
         let ui = ui.clone();
         move |&shares_topology| {
             if shares_topology && !has_switched.replace(true) {
-                ui.send(Msg::Flow(FlowMsg::Show(true)));
+                ui.send(Msg::ResetView(ViewChoice::with_stage(true)));
             }
         }
     });
     let saves_view = flow.is_stored;
-    use_effect_with(flow.is_shown, move |&is_shown| {
-        if saves_view && is_shown != is_preferred() {
-            browser::store(VIEW_KEY, Some(if is_shown { "flow" } else { "brokers" }));
+    use_effect_with(app.view_choice.prefers_flow(), move |&prefers_flow| {
+        if saves_view && prefers_flow != is_preferred() {
+            browser::store(VIEW_KEY, Some(if prefers_flow { "flow" } else { "brokers" }));
         }
     });
     let shows_code = app.is_editor_open && (flow.edited.is_some() || has_application(&app.screen));
-    let shows_graph = flow.is_shown && !app.shows_both_clusters();
-    let is_needed = !app.screen.nodes.is_empty() && !app.shows_overview() && (shows_graph || shows_code);
-    let query = is_needed.then(|| Query::Flow(flow.is_shown.then(|| flow.query.clone())));
+    let shows_graph = app.view() == View::Flow;
+    let is_needed = !app.screen.nodes.is_empty() && app.view() != View::Overview && (shows_graph || shows_code);
+    let query = is_needed.then(|| Query::Flow(shows_graph.then(|| flow.query.clone())));
     let is_busy = flow.graph.as_ref().is_some_and(|graph| graph.is_busy);
     let refresh = app.refresh_key(if is_busy { BUSY_REFRESH_MILLIS } else { REFRESH_MILLIS });
     // Actions change the clients even while the clock is paused.

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use shore_base::SmallSort;
 use shore_page_model::protocol::Command;
 use shore_page_model::state::{Dialog, Msg, RefreshKey, Selection};
-use shore_view::message::{Finding, GroupTimeline, HeartbeatLane, LiveStatus, Query, RecordAddress};
+use shore_view::message::{Details, Finding, GroupTimeline, HeartbeatLane, LiveStatus, Query, RecordAddress};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -115,14 +115,13 @@ pub fn record_link(ui: &Ui, finding: &Finding) -> Html {
 #[derive(PartialEq, Properties)]
 pub struct TimelineProps {
     pub group: Rc<str>,
-    pub timeline: Option<Rc<GroupTimeline>>,
     pub refresh: RefreshKey,
 }
 
 #[component]
 pub fn Timeline(props: &TimelineProps) -> Html {
-    use_query(Query::GroupTimeline(props.group.clone()), props.refresh);
-    let Some(timeline) = &props.timeline else { return Html::default() };
+    let details = use_query(Query::GroupTimeline(props.group.clone()), props.refresh);
+    let Some(Details::GroupTimeline(timeline)) = details.as_deref() else { return Html::default() };
     let GroupTimeline { begin_micros: begin, end_micros: end, .. } = **timeline;
     let percent = |micros: u64| micros.saturating_sub(begin) as f64 * 100.0 / end.saturating_sub(begin).max(1) as f64;
     let span = |from: u64, to: u64| format!("left:{:.2}%;width:{:.2}%", percent(from), percent(to) - percent(from));

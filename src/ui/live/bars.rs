@@ -1,6 +1,6 @@
 //! The address in the header, the buttons of the toolbar, and a time bar that cannot rewind.
 
-use shore_page_model::state::{App, Dialog, Msg};
+use shore_page_model::state::{App, Dialog, Msg, View};
 use shore_sim::{Action, AdminAction};
 use shore_view::message::LiveStatus;
 use shore_view::text;
@@ -19,7 +19,7 @@ pub fn address(ui: &Ui, live: Option<&LiveStatus>, is_ready: bool) -> Html {
         Some(_) => ("off", "Down"),
     };
     html! {
-        <button class="button live-address" title="How to connect" onclick={ui.on_send(Msg::ShowAddress(true))}>
+        <button class="button live-address" title="How to connect" onclick={ui.on_send(Msg::ShowView(View::Connect))}>
             <i class={classes!("dot", dot)}></i><b role="status">{ state }</b>
             if let Some(live) = live {
                 <code>{ &live.address.bootstrap }</code><span class="small muted">{ &live.address.protocol }</span>

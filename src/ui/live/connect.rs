@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use shore_page_model::state::snippets::snippets;
-use shore_page_model::state::{Dialog, Msg};
+use shore_page_model::state::{Dialog, Msg, ViewChoice};
 use shore_view::message::LiveStatus;
 use yew::prelude::*;
 
@@ -54,7 +54,7 @@ pub fn ConnectCard(ConnectProps { live, can_close }: &ConnectProps) -> Html {
                     { "Send a record from here" }
                 </button>
                 if *can_close {
-                    <button class="button slim" onclick={ui.on_send(Msg::ShowAddress(false))}>
+                    <button class="button slim" onclick={ui.on_send(Msg::ResetView(ViewChoice::default()))}>
                         { "Back to the cluster" }
                     </button>
                 }

@@ -18,8 +18,7 @@ pub const WARNING: &str =
 
 /// The title and the button of the question before a fault. `None` for other commands.
 pub fn question(command: &Command) -> Option<(&'static str, &'static str)> {
-    let Command::Act(text) = command else { return None };
-    Some(match text.parse().ok()? {
+    Some(match command.action()? {
         Action::Node(_, NodeAction::Start | NodeAction::HealDisk) => return None,
         Action::Node(_, NodeAction::Kill) => ("Kill this node?", "Kill it"),
         Action::Node(..) => ("Inject this fault into the node?", "Inject it"),

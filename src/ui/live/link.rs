@@ -7,13 +7,15 @@ use gloo::timers::future::TimeoutFuture;
 use js_sys::{Math, Uint8Array};
 use shore_page_model::protocol::{FromWorker, ToWorker};
 use shore_page_model::state::{Msg, WorkerState};
-use shore_view::message::{LiveRequest, LiveResponse, ToBroker, decode, encode};
+use shore_view::message::{Details, LiveRequest, LiveResponse, ToBroker, decode, encode};
 use wasm_bindgen::prelude::*;
 
 use super::clock;
 use crate::ui::browser;
 use crate::ui::worker_link::WorkerLink;
 
+const NO_RESPONSE: &str = "The broker did not respond. It may have executed the command.";
+const TOO_LARGE: &str = "This is too large for one request, so nothing was sent. Send less, or use a Kafka client.";
 const RETRY_MILLIS: u32 = 1_000;
 
 /// How often a pause checks whether the visitor has done something.
@@ -54,10 +56,16 @@ impl BrokerLink {
                     drop(link);
                     self.pause(response.pause_millis).await;
                 }
-                Err(is_refused) => {
+                Err(Failure::TooLarge) => {
+                    fail_commands(&link, &request.messages, TOO_LARGE);
+                    // The broker has read nothing, so the session is intact.
+                    self.wants_frame.set(self.wants_frame.get() || request.messages.contains(&ToBroker::RequestFrame));
+                }
+                Err(failure) => {
+                    let is_refused = failure == Failure::Refused;
                     // A lost delta would leave the screen wrong for ever.
                     session = new_session();
-                    fail_commands(&link, request.messages);
+                    fail_commands(&link, &request.messages, NO_RESPONSE);
                     link.deliver(Msg::WorkerState(WorkerState::Disconnected { is_refused }));
                     drop(link);
                     TimeoutFuture::new(RETRY_MILLIS).await;
@@ -95,9 +103,15 @@ fn deliver(link: &WorkerLink, message: FromWorker) {
     link.deliver(Msg::FromWorker(message));
 }
 
-fn fail_commands(link: &WorkerLink, messages: Vec<ToBroker>) {
-    for id in messages.iter().filter_map(command_id) {
-        let result = Err("The broker did not respond. It may have executed the command.".into());
+/// Also ends the queries, because components wait for their results.
+fn fail_commands(link: &WorkerLink, messages: &[ToBroker], reason: &str) {
+    for message in messages {
+        if let ToBroker::Query { id, .. } = *message {
+            let details = Box::new(Details::Unavailable { reason: reason.into() });
+            link.deliver(Msg::FromWorker(FromWorker::Details { id, details }));
+        }
+        let Some(id) = command_id(message) else { continue };
+        let result = Err(reason.into());
         link.deliver(Msg::FromWorker(FromWorker::CommandResult { id, result }));
     }
 }
@@ -106,11 +120,18 @@ fn command_id(message: &ToBroker) -> Option<u32> {
     if let ToBroker::Act { id, .. } | ToBroker::Dismiss { id, .. } = message { Some(*id) } else { None }
 }
 
-/// The error is true if the broker has refused the token.
-async fn post(request: &LiveRequest) -> Result<LiveResponse, bool> {
-    let body = post_to_broker(Uint8Array::from(encode(request).as_slice())).await.map_err(|_| false)?;
-    let body = body.as_string().ok_or(true)?;
-    decode(&browser::from_base64(&body)).ok_or(false)
+#[derive(Clone, Copy, PartialEq)]
+enum Failure {
+    NoResponse,
+    /// The broker has another token or another version.
+    Refused,
+    TooLarge,
+}
+
+async fn post(request: &LiveRequest) -> Result<LiveResponse, Failure> {
+    let body = post_to_broker(Uint8Array::from(encode(request).as_slice())).await.map_err(|_| Failure::NoResponse)?;
+    let body = body.as_string().ok_or(if body.is_null() { Failure::Refused } else { Failure::TooLarge })?;
+    decode(&browser::from_base64(&body)).ok_or(Failure::NoResponse)
 }
 
 fn new_session() -> u64 {

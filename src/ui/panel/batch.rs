@@ -3,20 +3,22 @@
 use std::rc::Rc;
 
 use shore_page_model::state::Dialog;
-use shore_view::message::{BatchDetails, Details, RecordDetails};
+use shore_view::message::{BatchDetails, Details, Query, RecordDetails};
 use shore_view::text;
 use yew::prelude::*;
 
 use super::fields::Fields;
 use super::{Sheet, placeholder};
-use crate::ui::context::use_ui;
+use crate::ui::context::{use_query, use_ui};
 
-pub fn batch(topic: &Rc<str>, partition: i32, offset: i64, details: Option<&Details>) -> Html {
+#[component]
+pub fn BatchPanel(&BatchProps { ref topic, partition, offset }: &BatchProps) -> Html {
+    let details = use_query(Query::Batch { topic: topic.clone(), partition, offset }, ());
     let title = format!("Batch at offset {}", text::format_number(offset));
     html! {
         <Sheet {title} subtitle={text::partition(topic, partition)}>
             <DeleteButton topic={topic.clone()} {partition} {offset} />
-            { match details {
+            { match details.as_deref() {
                 Some(Details::Batch(batch)) => content(batch),
                 other => placeholder(other),
             } }
@@ -25,16 +27,16 @@ pub fn batch(topic: &Rc<str>, partition: i32, offset: i64, details: Option<&Deta
 }
 
 #[derive(PartialEq, Properties)]
-struct DeleteProps {
-    topic: Rc<str>,
-    partition: i32,
-    offset: i64,
+pub struct BatchProps {
+    pub topic: Rc<str>,
+    pub partition: i32,
+    pub offset: i64,
 }
 
 #[component]
-fn DeleteButton(props: &DeleteProps) -> Html {
+fn DeleteButton(props: &BatchProps) -> Html {
     let ui = use_ui();
-    let DeleteProps { topic, partition, offset } = props;
+    let BatchProps { topic, partition, offset } = props;
     let dialog = Dialog::DeleteRecords { topic: topic.clone(), partition: *partition, offset: *offset };
     html! {
         <div class="actions">

@@ -105,7 +105,7 @@ fn member_row(group: &Group, member: &Member) -> Html {
     html! {
         <tr key={&**member.name()}>
             <td>
-                if group.members.len() >= MIN_MEMBERS || member.live.is_some() {
+                if group.members.len() >= MIN_MEMBERS || !source().sees_inside_clients() {
                     <MemberButton group={group.id.clone()} name={member.name()} label={member.client_id.clone()} />
                 } else {
                     { member.client_id.clone() }
@@ -228,7 +228,7 @@ fn committed_offsets(app: &App, group: &Group) -> Html {
             <p class="muted">{ "Unknown until the group's partition of __consumer_offsets has a leader" }</p>
         } else if group.committed.is_empty() {
             <p class="muted">{ "None yet" }</p>
-            if group.live.is_some() { <ResetButton group={group.id.clone()} /> }
+            if source().has_outside_clients() { <ResetButton group={group.id.clone()} /> }
         } else {
             <table class="table">
                 { table_head(columns) }

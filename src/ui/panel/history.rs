@@ -1,15 +1,13 @@
 //! The history of a record, from its producer to each consumer.
 
-use std::rc::Rc;
-
 use shore_page_model::state::summary::outcomes::describe_outcome;
 use shore_page_model::state::{App, RefreshKey, Selection};
-use shore_view::message::{Query, RecordHistory, RecordId, RecordRef};
+use shore_view::message::{Details, Query, RecordHistory, RecordId, RecordRef};
 use shore_view::text;
 use yew::prelude::*;
 
 use super::Sheet;
-use crate::ui::context::{use_query, use_ui};
+use crate::ui::context::{Ui, use_query, use_ui};
 use crate::ui::live::clock::time_text;
 use crate::ui::live::source;
 use crate::ui::record_text;
@@ -18,38 +16,42 @@ const REFRESH_MILLIS: u64 = 250;
 
 /// The panel of a record from the Records tab.
 pub fn sent_record(app: &App, id: RecordId) -> Html {
-    let record = RecordRef::Sent(id);
-    let known = find_history(app, &record).flatten();
-    let title = match known.as_ref().map(|history| (history.record.offset, history.record.partition_name())) {
-        Some((Some(offset), partition)) => format!("Record {} of {partition}", text::format_number(offset)),
-        Some((None, partition)) => format!("Record for {partition}"),
-        None => "Record".to_owned(),
-    };
-    html! { <Sheet {title}>{ section(app, record) }</Sheet> }
+    html! { <RecordHistoryView record={RecordRef::Sent(id)} refresh={app.refresh_key(REFRESH_MILLIS)} /> }
 }
 
 pub fn section(app: &App, record: RecordRef) -> Html {
-    html! { <HistorySection history={find_history(app, &record)} {record} refresh={app.refresh_key(REFRESH_MILLIS)} /> }
-}
-
-fn find_history(app: &App, record: &RecordRef) -> Option<Option<Rc<RecordHistory>>> {
-    app.history.as_ref().filter(|(requested, _)| requested == record).map(|(_, history)| history.clone())
+    html! { <RecordHistoryView {record} refresh={app.refresh_key(REFRESH_MILLIS)} /> }
 }
 
 #[derive(PartialEq, Properties)]
 struct HistoryProps {
     record: RecordRef,
-    /// `None` while it loads, and `Some(None)` if it is unknown.
-    history: Option<Option<Rc<RecordHistory>>>,
     refresh: RefreshKey,
 }
 
+/// A section in the panel of a stored record, and the whole panel of a sent one.
 #[component]
-fn HistorySection(props: &HistoryProps) -> Html {
+fn RecordHistoryView(props: &HistoryProps) -> Html {
     let ui = use_ui();
-    use_query(Query::History(props.record.clone()), props.refresh);
+    let details = use_query(Query::History(props.record.clone()), props.refresh);
+    let history = if let Some(Details::History(_, history)) = details.as_deref() { Some(history) } else { None };
+    let content = history_section(&ui, props, history.map(Option::as_ref));
+    if matches!(props.record, RecordRef::Stored { .. }) {
+        return content;
+    }
+    let record = history.and_then(Option::as_ref).map(|history| &history.record);
+    let title = match record.map(|record| (record.offset, record.partition_name())) {
+        Some((Some(offset), partition)) => format!("Record {} of {partition}", text::format_number(offset)),
+        Some((None, partition)) => format!("Record for {partition}"),
+        None => "Record".to_owned(),
+    };
+    html! { <Sheet {title}>{ content }</Sheet> }
+}
+
+/// `history` is `None` while it loads, and `Some(None)` if it is unknown.
+fn history_section(ui: &Ui, props: &HistoryProps, history: Option<Option<&RecordHistory>>) -> Html {
     let is_opened_from_log = matches!(props.record, RecordRef::Stored { .. });
-    let history = match &props.history {
+    let history = match history {
         None => return Html::default(),
         Some(None) => {
             let reason = if is_opened_from_log {

@@ -14,6 +14,7 @@ use super::summary::{KeyFigure, folded, key_figures, unfolded};
 use super::{Sheet, facts, partition_button};
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::elements::{anchored_button, since_reload, slim_button, table_head};
+use crate::ui::live::source;
 use crate::ui::stage::share_group::acknowledge_button;
 use crate::ui::stage::zone::zone_choice;
 use crate::ui::{code, live};
@@ -99,7 +100,7 @@ fn MemberPanel(props: &MemberProps) -> Html {
 }
 
 fn assignment(ui: &Ui, MemberProps { member, kind, group, .. }: &MemberProps) -> Html {
-    let is_committed = member.live.is_some() && **group != *shore_sim::NO_GROUP;
+    let is_committed = !source().sees_inside_clients() && **group != *shore_sim::NO_GROUP;
     html! {
         if member.assignment.is_empty() {
             <p class="muted">{ "None" }</p>

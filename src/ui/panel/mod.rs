@@ -21,7 +21,7 @@ mod transaction;
 
 use std::rc::Rc;
 
-use shore_page_model::state::{App, Msg, Selection};
+use shore_page_model::state::{App, Msg, Selection, View};
 use shore_view::message::Details;
 use shore_view::text;
 use wasm_bindgen::JsCast;
@@ -47,7 +47,6 @@ pub struct PanelProps {
 #[component]
 pub fn Panel(props: &PanelProps) -> Html {
     let app = &props.app;
-    let details = app.details.as_deref();
     let node = use_node_ref();
     use_focus(&node, &app.selection);
     let content = match &app.selection {
@@ -60,15 +59,21 @@ pub fn Panel(props: &PanelProps) -> Html {
                         <p class="small muted">{ "Click anything on the page for details" }</p>
                     </div>
                 </header>
-                if app.flow.is_shown { <legend::FlowLegend /> } else { <Legend /> }
+                if app.view() == View::Flow { <legend::FlowLegend /> } else { <Legend /> }
             </div>
         },
         Some(Selection::Quorum) => quorum::quorum(app),
         Some(Selection::Node { id }) => node::node(app, *id),
         Some(Selection::Topic { name }) => topic::topic(app, name),
         Some(Selection::Partition { topic, partition }) => partition::partition(app, topic, *partition),
-        Some(Selection::Batch { topic, partition, offset }) => batch::batch(topic, *partition, *offset, details),
-        Some(Selection::Record { topic, partition, offset }) => record::record(app, topic, *partition, *offset),
+        Some(Selection::Batch { topic, partition, offset }) => {
+            html! { <batch::BatchPanel topic={topic.clone()} partition={*partition} offset={*offset} /> }
+        }
+        Some(Selection::Record { topic, partition, offset }) => {
+            html! {
+                <record::RecordPanel app={app.clone()} topic={topic.clone()} partition={*partition} offset={*offset} />
+            }
+        }
         Some(Selection::Sent { id }) => history::sent_record(app, *id),
         Some(Selection::Exchange { .. }) => request::request(app),
         Some(Selection::Producer { name }) => producer::producer(app, name),

@@ -18,13 +18,8 @@ use crate::ui::elements::table_head;
 
 pub fn partition(app: &App, topic: &Rc<str>, index: i32) -> Html {
     let Some(partition) = app.screen.partition(topic, index) else { return Html::default() };
-    let details = app.details.as_ref().filter(|details| match &***details {
-        // Details of the partition that was selected before may arrive late.
-        Details::Partition(log_details) => log_details.directory.ends_with(&format!("/{topic}-{index}")),
-        _ => true,
-    });
     html! {
-        <PartitionPanel topic={topic.clone()} partition={partition.clone()} details={details.cloned()}
+        <PartitionPanel topic={topic.clone()} partition={partition.clone()}
             internal={app.screen.topic(topic).is_some_and(|topic| topic.internal)}
             has_other_brokers={app.screen.brokers().count() > 1}
             events={events::latest(app, &Subject::Partition(topic.clone(), index))} />
@@ -37,7 +32,6 @@ struct PartitionProps {
     partition: Rc<Partition>,
     internal: bool,
     has_other_brokers: bool,
-    details: Option<Rc<Details>>,
     events: Vec<Rc<EventEntry>>,
 }
 
@@ -47,7 +41,7 @@ fn PartitionPanel(props: &PartitionProps) -> Html {
     let topic = &props.topic;
     let partition = &props.partition;
     let index = partition.index;
-    use_query(Query::Partition { topic: topic.clone(), partition: index }, partition.clone());
+    let details = use_query(Query::Partition { topic: topic.clone(), partition: index }, partition.clone());
     let in_sync = partition.replicas.iter().filter(|replica| replica.is_in_sync).count();
     let replicas = partition.replicas.len();
     let (figures, mut rows) = key_figures(vec![
@@ -63,7 +57,7 @@ fn PartitionPanel(props: &PartitionProps) -> Html {
         ("Records", text::format_number(partition.records)),
         ("Size", text::size(partition.bytes)),
     ]);
-    let log_details = match props.details.as_deref() {
+    let log_details = match details.as_deref() {
         Some(Details::Partition(log_details)) => Some(log_details),
         _ => None,
     };
@@ -85,7 +79,7 @@ fn PartitionPanel(props: &PartitionProps) -> Html {
                 { events::list(&props.events) }
                 { folded("Segments and files", &text::size(partition.bytes), segments(log_details)) }
             } else {
-                { placeholder(props.details.as_deref()) }
+                { placeholder(details.as_deref()) }
             }
         </Sheet>
     }

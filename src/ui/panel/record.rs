@@ -18,8 +18,26 @@ use crate::ui::elements::name_option;
 use crate::ui::schemas::bytes::Inspector;
 use crate::ui::stage::share_group::{acknowledge_button, acknowledge_buttons};
 
-pub fn record(app: &App, topic: &Rc<str>, partition: i32, offset: i64) -> Html {
-    let details = app.details.as_deref();
+#[derive(PartialEq, Properties)]
+pub struct RecordProps {
+    pub app: Rc<App>,
+    pub topic: Rc<str>,
+    pub partition: i32,
+    pub offset: i64,
+}
+
+#[component]
+pub fn RecordPanel(&RecordProps { ref app, ref topic, partition, offset }: &RecordProps) -> Html {
+    // After a restart, a record becomes readable only when the leader has learned the high watermark again. So the
+    // query is repeated until the record has arrived. It then stays, even if retention deletes it.
+    let high_watermark = use_mut_ref(|| None);
+    let has_arrived = use_mut_ref(|| false);
+    if !*has_arrived.borrow() {
+        *high_watermark.borrow_mut() = app.screen.partition(topic, partition).map(|it| it.high_watermark);
+    }
+    let details = use_query(Query::Record { topic: topic.clone(), partition, offset }, *high_watermark.borrow());
+    let details = details.as_deref();
+    *has_arrived.borrow_mut() = matches!(details, Some(Details::Record(_)));
     let formats = app.formats.of(topic);
     // In a lesson, the panel is short, and the stage already shows a key and a value that are plain text.
     let is_history_first = app.lesson.is_some() && app.screen.registry.is_none();
@@ -27,7 +45,7 @@ pub fn record(app: &App, topic: &Rc<str>, partition: i32, offset: i64) -> Html {
         (!is_hidden).then(|| history::section(app, RecordRef::Stored { topic: topic.clone(), partition, offset }))
     };
     let content = match details {
-        Some(Details::Record(record)) if (record.partition, record.offset) == (partition, offset) => html! {
+        Some(Details::Record(record)) => html! {
             <>
                 <>{ for locks(app, topic, partition, offset) }</>
                 { history(record.is_marker() || !is_history_first) }
@@ -35,11 +53,7 @@ pub fn record(app: &App, topic: &Rc<str>, partition: i32, offset: i64) -> Html {
                 { history(record.is_marker() || is_history_first) }
             </>
         },
-        other => {
-            let query = Query::Record { topic: topic.clone(), partition, offset };
-            let high_watermark = app.screen.partition(topic, partition).map(|partition| partition.high_watermark);
-            html! { <>{ placeholder(other) }<Retry {query} {high_watermark} /></> }
-        }
+        other => placeholder(other),
     };
     let title = format!("Record at offset {}", text::format_number(offset));
     html! { <Sheet {title} subtitle={text::partition(topic, partition)}>{ content }</Sheet> }
@@ -74,20 +88,6 @@ fn AcquisitionLock(LockProps { holder, seconds_left }: &LockProps) -> Html {
             }
         </section>
     }
-}
-
-#[derive(PartialEq, Properties)]
-struct RetryProps {
-    query: Query,
-    high_watermark: Option<i64>,
-}
-
-/// Repeats the query when the high watermark changes. After a restart, a record becomes readable only when the leader
-/// has learned the high watermark again.
-#[component]
-fn Retry(props: &RetryProps) -> Html {
-    use_query(props.query.clone(), props.high_watermark);
-    Html::default()
 }
 
 #[derive(PartialEq, Properties)]

@@ -17,7 +17,7 @@ use crate::ui::live::source;
 
 pub fn request(app: &App) -> Html {
     match &app.exchange {
-        Some(exchange) => html! { <RequestPanel exchange={exchange.clone()} details={app.details.clone()} /> },
+        Some(exchange) => html! { <RequestPanel exchange={exchange.clone()} /> },
         None => {
             html! { <Sheet title="Request"><p class="muted">{ "This request is no longer in the list." }</p></Sheet> }
         }
@@ -27,14 +27,13 @@ pub fn request(app: &App) -> Html {
 #[derive(PartialEq, Properties)]
 struct RequestProps {
     exchange: Rc<Exchange>,
-    details: Option<Rc<Details>>,
 }
 
 #[component]
 fn RequestPanel(props: &RequestProps) -> Html {
     let exchange = &props.exchange;
     // Repeat the query when the response arrives.
-    use_query(Query::Exchange { id: exchange.id }, exchange.response.is_some());
+    let details = use_query(Query::Exchange { id: exchange.id }, exchange.response.is_some());
     let kind = RequestKind::of(exchange.api_key);
     let mut rows = vec![
         ("Client", exchange.client.to_string()),
@@ -52,7 +51,7 @@ fn RequestPanel(props: &RequestProps) -> Html {
             <p class={format!("group kind-{}", kind.slug())}><i class="swatch"></i>{ kind.label() }</p>
             { facts(&rows) }
             <MakeFail key={exchange.api_key} exchange={exchange.clone()} />
-            { match props.details.as_deref() {
+            { match details.as_deref() {
                 Some(Details::Exchange(frames)) => html! {
                     <>
                         { frame("Request", &frames.request) }

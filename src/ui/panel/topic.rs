@@ -5,26 +5,24 @@ use std::rc::Rc;
 use shore_page_model::state::summary::replica::health_summary;
 use shore_page_model::state::summary::topics::{listed_partitions, record_count};
 use shore_page_model::state::{App, Dialog};
-use shore_view::message::{Config, EventEntry, Partition, Query, Subject, Topic};
+use shore_view::message::{Config, EventEntry, Partition, Subject, Topic};
 use shore_view::text;
 use yew::prelude::*;
 
 use super::summary::{KeyFigure, folded, key_figures, unfolded};
 use super::{Sheet, events, facts, partition_button};
-use crate::ui::context::{Ui, use_query, use_ui};
+use crate::ui::context::{Ui, use_configs, use_ui};
 use crate::ui::elements::{anchored_button, on_toggle, table_head};
 
 pub fn topic(app: &App, name: &Rc<str>) -> Html {
     let Some(topic) = app.screen.topic(name) else { return Html::default() };
-    let configs = app.configs.as_ref().filter(|(owner, _)| owner == name).map(|(_, configs)| configs.clone());
     let events = events::latest(app, &Subject::Topic(name.clone()));
-    html! { <TopicPanel topic={topic.clone()} {configs} {events} /> }
+    html! { <TopicPanel topic={topic.clone()} {events} /> }
 }
 
 #[derive(PartialEq, Properties)]
 struct TopicProps {
     topic: Rc<Topic>,
-    configs: Option<Rc<Vec<Config>>>,
     events: Vec<Rc<EventEntry>>,
 }
 
@@ -32,7 +30,7 @@ struct TopicProps {
 fn TopicPanel(props: &TopicProps) -> Html {
     let ui = use_ui();
     let topic = &props.topic;
-    use_query(Query::Configs { topic: Some(topic.name.clone()) }, topic.configs.clone());
+    let configs = use_configs(Some(topic.name.clone()), topic.configs.clone());
     let bytes = topic.partitions.iter().map(|partition| partition.bytes).sum();
     let replicas = topic.partitions.first().map_or(0, |partition| partition.replicas.len());
     let (figures, _) = key_figures(vec![
@@ -54,7 +52,7 @@ fn TopicPanel(props: &TopicProps) -> Html {
             if !topic.internal {
                 { actions(&ui, &topic.name) }
             }
-            { unfolded("Configs", "", html! { <Configs topic={topic.clone()} configs={props.configs.clone()} /> }) }
+            { unfolded("Configs", "", html! { <Configs topic={topic.clone()} configs={configs.clone()} /> }) }
             { folded("Partitions", &health_summary([topic]).1, partitions) }
             { folded("Details", "", facts(&[("Topic id", topic.id.to_string())])) }
             { events::list(&props.events) }

@@ -10,7 +10,7 @@ use web_sys::HtmlInputElement;
 use yew::prelude::*;
 
 use super::{
-    MAX_NAME_CHARS, Project, create_from_script, current, day_of, delete, destroy, is_in_project, open, rename,
+    MAX_NAME_CHARS, Project, create_from_script, current, day_of, delete, free_space, is_in_project, open, rename,
     restore, use_projects,
 };
 use crate::ui::browser;
@@ -83,8 +83,8 @@ fn row(ui: &Ui, project: &Project) -> Html {
             <td>{ if project.bytes > 0.0 { text::size(project.bytes as u64) } else { "unknown".to_owned() } }</td>
             <td>
                 if is_deleted {
-                    { button("Undo", |ui, project| { restore(&project.store); ui.send(Msg::DismissNotice) }) }
-                    { button("Free the space", |ui, project| { destroy(&project.store); ui.send(Msg::DismissNotice) }) }
+                    { button("Undo", |ui, project| restore(ui, &project.store)) }
+                    { button("Free the space", free_space) }
                 } else {
                     if !is_open { { button("Open", |_, project| open(Some(&project.store))) } }
                     { button("Delete", delete) }

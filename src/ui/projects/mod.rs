@@ -1,4 +1,4 @@
-//! The Sandbox's projects: their list, and which one this tab shows. `www/projects.js` stores both.
+//! The Sandbox's projects: their list, and which one this tab shows. `www/projects.js` reads and writes them.
 
 pub mod dialogs;
 pub mod import;
@@ -8,11 +8,11 @@ use std::cell::RefCell;
 
 use gloo::events::EventListener;
 use gloo::utils::window;
-use js_sys::{Date, JSON, Object, Promise, Reflect};
+use js_sys::{Array, Date, JSON, Object, Promise, Reflect};
 use serde::Deserialize;
 use shore_experiment::compare::Comparison;
 use shore_page_model::protocol::{EditorEntries, NewProject, Origin, ProjectCommand, Start};
-use shore_page_model::state::{App, CompareMsg, FlowMsg, Msg, WorkerState};
+use shore_page_model::state::{App, CompareMsg, Msg, ViewChoice, WorkerState};
 use shore_view::examples::Example;
 use shore_view::text;
 use wasm_bindgen::prelude::*;
@@ -21,12 +21,14 @@ use yew::prelude::*;
 
 use super::browser::{self, to_js};
 use super::context::Ui;
-use super::editor::keep_temporary_programs;
+use super::editor::temporary_programs;
 use super::router::{HistoryEntry, Location, navigate};
 use super::site::Route;
 use super::welcome;
 
 const MAX_NAME_CHARS: usize = 60;
+/// The key of the editor's files among the entries of a project.
+const PROGRAMS: &str = "programs";
 
 #[wasm_bindgen(js_namespace = projects)]
 extern "C" {
@@ -38,18 +40,22 @@ extern "C" {
 
     fn choose(store: Option<&str>);
 
-    fn save(store: &str, fields: Object) -> bool;
+    /// These functions resolve to whether the change is stored.
+    fn save(store: &str, entries: Array) -> Promise;
+
+    #[wasm_bindgen(js_name = add)]
+    fn add_store(store: &str, name: &str, editor: JsValue) -> Promise;
+
+    #[wasm_bindgen(js_name = saveEditorEntry)]
+    fn write_editor_entry(store: &str, key: &str, value: &str) -> Promise;
+
+    fn destroy(store: &str) -> Promise;
 
     #[wasm_bindgen(js_name = editorEntries)]
     fn read_editor_entries(store: &str) -> JsValue;
 
-    #[wasm_bindgen(js_name = setEditorEntries)]
-    fn set_editor_entries(store: &str, entries: JsValue) -> bool;
-
     #[wasm_bindgen(js_name = isLocked)]
     fn is_locked(store: &str) -> Promise;
-
-    fn destroy(store: &str);
 }
 
 /// An entry of the list. Its times are Unix times in milliseconds.
@@ -95,19 +101,30 @@ fn use_projects() -> Vec<Project> {
     use_effect_with(projects.setter(), |projects| {
         // The page adds its project to the list before this effect runs.
         projects.set(list());
-        let listeners = ["projects", "storage"].map(|event| {
-            let projects = projects.clone();
-            EventListener::new(&window(), event, move |_| projects.set(list()))
-        });
-        move || drop(listeners)
+        let projects = projects.clone();
+        let listener = EventListener::new(&window(), "projects", move |_| projects.set(list()));
+        move || drop(listener)
     });
     (*projects).clone()
 }
 
-fn set_field(store: &str, field: &str, value: impl Into<JsValue>) -> bool {
-    let fields = Object::new();
-    let _ = Reflect::set(&fields, &field.into(), &value.into());
-    save(store, fields)
+fn set_field(store: &str, field: &str, value: impl Into<JsValue>) -> Promise {
+    save(store, Array::of1(&Array::of2(&field.into(), &value.into())))
+}
+
+async fn is_true(promise: Promise) -> bool {
+    JsFuture::from(promise).await.is_ok_and(|result| result.is_truthy())
+}
+
+/// Waits for a write, and returns whether it has succeeded. Otherwise it shows `failure`, followed by the reason.
+async fn confirm_write(ui: &Ui, write: Promise, failure: &str) -> bool {
+    let is_written = is_true(write).await;
+    if !is_written {
+        // A dialog would cover the message.
+        ui.send(Msg::SetDialog(None));
+        ui.notify(&format!("{failure}, because the browser's storage is full or blocked."), true);
+    }
+    is_written
 }
 
 /// Whether the page shows the tab's project, and not a lesson or a link.
@@ -148,6 +165,21 @@ fn editor_entries(store: &str) -> EditorEntries {
     serde_wasm_bindgen::from_value(read_editor_entries(store)).unwrap_or_default()
 }
 
+/// An entry of the editor in this tab's project.
+pub fn editor_entry(key: &str) -> Option<String> {
+    editor_entries(&current()).into_iter().find(|(known, _)| known == key).map(|(_, value)| value)
+}
+
+pub fn save_editor_entry(ui: &Ui, key: &str, value: &str) {
+    if editor_entry(key).as_deref() != Some(value) {
+        let ui = ui.clone();
+        let write = write_editor_entry(&current(), key, value);
+        spawn_local(async move {
+            confirm_write(&ui, write, "Only this tab has the change").await;
+        });
+    }
+}
+
 /// Shows a project, or with `None` the most recent one.
 pub fn open(store: Option<&str>) {
     choose(store);
@@ -169,25 +201,23 @@ fn entries_of_files(files: &[(String, String)]) -> EditorEntries {
     for (name, source) in files {
         let _ = Reflect::set(&sources, &name.into(), &source.into());
     }
-    JSON::stringify(&sources).map(|json| ("programs".to_owned(), json.into())).into_iter().collect()
+    JSON::stringify(&sources).map(|json| (PROGRAMS.to_owned(), json.into())).into_iter().collect()
 }
 
 /// Adds a store that the worker has written to the list, and shows it.
-pub fn add(ui: &Ui, NewProject { store, name, editor, script }: NewProject) {
+pub async fn add(ui: Ui, NewProject { store, name, editor, script }: NewProject) {
     let name = unused_name(&if name.is_empty() { title() } else { name });
     let request = REQUESTED.take().filter(|request| script.as_deref() == Some(&request.script));
     let files = request.map(|request| request.files).filter(|files| !files.is_empty());
     let editor = files.as_deref().map(entries_of_files).or(editor);
-    let editor = editor.or_else(|| is_in_project().then(|| editor_entries(&current())));
-    let is_saved =
-        set_field(&store, "name", &name) && editor.as_ref().is_none_or(|it| set_editor_entries(&store, to_js(it)));
-    if !is_saved {
-        destroy(&store);
-        ui.send(Msg::SetDialog(None));
-        return ui.notify("No project was created, because the browser's local storage is full or blocked.", true);
-    }
-    if editor.is_none() {
-        keep_temporary_programs(&store);
+    let editor = editor.unwrap_or_else(|| match is_in_project() {
+        true => editor_entries(&current()),
+        false => Vec::from_iter(temporary_programs().map(|programs| (PROGRAMS.to_owned(), programs))),
+    });
+    if !confirm_write(&ui, add_store(&store, &name, to_js(&editor)), "No project was created").await {
+        // If this fails too, the store appears in the list under a default name.
+        is_true(destroy(&store)).await;
+        return;
     }
     let example = script.as_deref().and_then(Example::find);
     let text = example.map_or(format!("This is the new project {name}."), |example| example.suggestion().to_owned());
@@ -197,7 +227,7 @@ pub fn add(ui: &Ui, NewProject { store, name, editor, script }: NewProject) {
     }
     if let Some(example) = example {
         // The stage of an example needs the height.
-        greeting.extend([Msg::CloseDrawer, Msg::Flow(FlowMsg::Show(example.shows_flow()))]);
+        greeting.extend([Msg::CloseDrawer, Msg::ResetView(ViewChoice::with_stage(example.shows_flow()))]);
     }
     if let Some(script) = script.filter(|script| Comparison::is_in(script)) {
         greeting.push(Msg::Compare(CompareMsg::Present { script, is_link: false }));
@@ -223,9 +253,11 @@ fn request_persistence() {
 
 fn rename(ui: &Ui, store: &str, name: &str) {
     request_persistence();
-    if !set_field(store, "name", name.trim()) {
-        ui.notify("The name was not changed, because the browser's local storage is full or blocked.", true);
-    }
+    let ui = ui.clone();
+    let write = set_field(store, "name", name.trim());
+    spawn_local(async move {
+        confirm_write(&ui, write, "The name was not changed").await;
+    });
 }
 
 /// The project can be restored for a day.
@@ -234,15 +266,17 @@ fn delete(ui: &Ui, project: &Project) {
     let Project { store, name, .. } = project.clone();
     spawn_local(async move {
         let is_current = store == current();
-        let is_locked = JsFuture::from(is_locked(&store)).await.is_ok_and(|is_locked| is_locked.is_truthy());
-        if is_locked && !ui.link.owns_store(&store) {
+        if is_true(is_locked(&store)).await && !ui.link.owns_store(&store) {
             ui.send(Msg::SetDialog(None));
             return ui.notify(&format!("{name} is open in another tab. Close that tab first."), true);
         }
-        set_field(&store, "deleted", Date::now());
-        let notice = Msg::OfferUndo { text: format!("Deleted {name}.").into(), store: store.into() };
-        if is_current {
-            GREETING.set(vec![notice]);
+        let notice = Msg::OfferUndo { text: format!("Deleted {name}.").into(), store: store.as_str().into() };
+        // The tab leaves a project as soon as it is marked, so the page of the next one must have the notice by then.
+        let leaves_page = is_current && is_in_project();
+        GREETING.set(Vec::from_iter(leaves_page.then(|| notice.clone())));
+        if !confirm_write(&ui, set_field(&store, "deleted", Date::now()), &format!("{name} was not deleted")).await {
+            GREETING.take();
+        } else if leaves_page {
             open(None);
         } else {
             ui.send(notice);
@@ -251,8 +285,24 @@ fn delete(ui: &Ui, project: &Project) {
 }
 
 /// Undoes a deletion.
-pub fn restore(store: &str) {
-    set_field(store, "deleted", 0);
+pub fn restore(ui: &Ui, store: &str) {
+    let ui = ui.clone();
+    let write = set_field(store, "deleted", 0);
+    spawn_local(async move {
+        if confirm_write(&ui, write, "The project was not restored").await {
+            ui.notify("The project is back in the list.", false);
+        }
+    });
+}
+
+/// Destroys a deleted project now.
+fn free_space(ui: &Ui, project: &Project) {
+    let ui = ui.clone();
+    let deletion = destroy(&project.store);
+    ui.send(Msg::DismissNotice);
+    spawn_local(async move {
+        confirm_write(&ui, deletion, "The space was not freed").await;
+    });
 }
 
 /// Greets the visitor in a project that has just been opened, and keeps its entry of the list up to date.
@@ -264,7 +314,8 @@ pub fn use_project_updates(ui: &Ui, app: &App, start: &Start) {
         move |store| {
             let Some(store) = store else { return };
             choose(Some(store));
-            set_field(store, "opened", Date::now());
+            // The time and the size only sort and describe the list. The worker reports a storage that is full.
+            let _ = set_field(store, "opened", Date::now());
             for message in GREETING.take() {
                 ui.send(message);
             }
@@ -279,7 +330,7 @@ pub fn use_project_updates(ui: &Ui, app: &App, start: &Start) {
     let shown = (is_own_cluster && bytes > 0).then(|| text::size(bytes.next_multiple_of(10_000)));
     use_effect_with(shown, move |shown| {
         if let Some(store) = store.filter(|_| shown.is_some()) {
-            set_field(&store, "bytes", bytes as f64);
+            let _ = set_field(&store, "bytes", bytes as f64);
         }
     });
 }

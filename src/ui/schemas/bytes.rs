@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use shore_page_model::state::RefreshKey;
 use shore_view::message::format::{self, Format};
-use shore_view::message::{ByteLayout, Content, FieldBytes, Query, Record, Samples, SchemaFormat};
+use shore_view::message::{ByteLayout, Content, Details, FieldBytes, Query, Record, Samples, SchemaFormat};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -88,15 +88,15 @@ pub fn SampleCard(props: &SampleProps) -> Html {
 #[derive(PartialEq, Properties)]
 pub struct FormatsProps {
     pub topic: String,
-    pub samples: Rc<Samples>,
     pub refresh: RefreshKey,
 }
 
 /// The figure with a topic's newest value in each format.
 #[component]
 pub fn Formats(props: &FormatsProps) -> Html {
-    use_query(Query::Samples(props.topic.clone()), props.refresh);
+    let details = use_query(Query::Samples(props.topic.clone()), props.refresh);
     let chosen = use_state_eq(String::new);
+    let Some(Details::Samples(samples)) = details.as_deref() else { return Html::default() };
     let row = |record: &Record| {
         let value = record.value.as_ref()?;
         let layout = value.layout.as_ref()?;
@@ -108,7 +108,7 @@ pub fn Formats(props: &FormatsProps) -> Html {
             </section>
         })
     };
-    html! { <div class="formats">{ for props.samples.records.iter().filter_map(row) }</div> }
+    html! { <div class="formats">{ for samples.records.iter().filter_map(row) }</div> }
 }
 
 fn byte_layout(layout: &ByteLayout, chosen: &UseStateHandle<String>) -> Html {

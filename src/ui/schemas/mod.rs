@@ -3,10 +3,8 @@
 pub mod bytes;
 mod subject;
 
-use std::rc::Rc;
-
 use shore_page_model::state::{App, Dialog, RefreshKey};
-use shore_view::message::{Query, SchemaDraft, SchemaFormat, SchemaPage, SchemaQuery};
+use shore_view::message::{Details, Query, SchemaDraft, SchemaFormat, SchemaQuery};
 use yew::prelude::*;
 
 use self::bytes::SampleCard;
@@ -20,12 +18,9 @@ const EXAMPLE: &str = r#"{"type": "record", "name": "Order", "fields": [{"name":
 
 /// The whole screen, or one subject as the figure of a lesson.
 pub fn schemas(app: &App, only_subject: Option<String>) -> Html {
-    let subject = app.schemas.as_ref().and_then(|page| page.selected.as_ref());
-    // Once there are records, they stay, so that the visitor can study them.
-    let awaits_records = subject.is_some_and(|subject| subject.samples.records.is_empty());
     let revision = app.screen.registry.as_ref().map(|card| (card.next_offset, card.last_rejection_micros));
-    let refresh = (revision, app.jumps, awaits_records.then(|| app.refresh_key(REFRESH_MILLIS)));
-    html! { <Schemas page={app.schemas.clone()} {only_subject} {refresh} /> }
+    let refresh = (revision, app.jumps, app.refresh_key(REFRESH_MILLIS));
+    html! { <Schemas {only_subject} {refresh} /> }
 }
 
 /// The end of `_schemas`, and the time of the last rejection.
@@ -33,9 +28,8 @@ type Revision = (i64, Option<u64>);
 
 #[derive(PartialEq, Properties)]
 struct Props {
-    page: Option<Rc<SchemaPage>>,
     only_subject: Option<String>,
-    refresh: (Option<Revision>, u32, Option<RefreshKey>),
+    refresh: (Option<Revision>, u32, RefreshKey),
 }
 
 #[component]
@@ -48,8 +42,12 @@ fn Schemas(props: &Props) -> Html {
         subject: props.only_subject.clone().or(params.remove(SUBJECT)),
         version: params.get(VERSION).and_then(|number| number.parse().ok()),
     };
-    use_query(Query::Schemas(query), props.refresh);
-    let Some(page) = &props.page else { return Html::default() };
+    // Once there are records, they stay, so that the visitor can study them.
+    let awaits_records = use_mut_ref(|| false);
+    let (revision, jumps, time) = props.refresh;
+    let details = use_query(Query::Schemas(query), (revision, jumps, awaits_records.borrow().then_some(time)));
+    let Some(Details::Schemas(page)) = details.as_deref() else { return Html::default() };
+    *awaits_records.borrow_mut() = page.selected.as_ref().is_some_and(|it| it.samples.records.is_empty());
     let Some(selected) = &page.selected else { return introduction(&ui) };
     if let Some(wanted) = &props.only_subject {
         if *wanted != selected.latest.subject {

@@ -114,7 +114,7 @@ pub fn GroupCard(props: &GroupProps) -> Html {
                 <p class="small muted">{ "No consumers. The committed offsets are kept." }</p>
             }
             // The cards of simulated consumers have their own lags, which count from their positions.
-            if let Some(lag) = lag.filter(|_| group.members.is_empty() || group.live.is_some()) {
+            if let Some(lag) = lag.filter(|_| group.members.is_empty() || !source().sees_inside_clients()) {
                 { group_lag(lag, group) }
             }
             if let Some((rebalance, now)) = props.rebalance.as_ref().filter(|_| !props.is_foldable && !is_large) {
@@ -191,7 +191,7 @@ fn MemberCard(props: &MemberProps) -> Html {
             <p class="name">
                 <i class={classes!("mark", member_color(props.index))}></i>
                 <span>{ live::name(&member.client_id) }</span>
-                if member.leader && member.live.is_none() && ui.guide.explains("leader") {
+                if member.leader && source().sees_inside_clients() && ui.guide.explains("leader") {
                     <span class="small muted" title="Assigns the partitions to the members">{ "leader" }</span>
                 }
                 if member.actor.is_some() && !member.running {

@@ -17,7 +17,7 @@ pub mod zone;
 use std::rc::Rc;
 
 use shore_lesson::Control;
-use shore_page_model::state::{Selection, Tapes, TopicChoice};
+use shore_page_model::state::{Selection, TopicChoice};
 use shore_view::message::{Group, Producer, Screen, Transaction};
 use shore_view::text;
 use yew::prelude::*;
@@ -43,7 +43,6 @@ pub struct StageProps {
     pub show_internal: bool,
     pub motion: Motion,
     pub running: bool,
-    pub tapes: Tapes,
     pub jumps: u32,
     pub topic_choice: TopicChoice,
 }
@@ -56,6 +55,7 @@ const MIN_BANDS_WIDTH: f64 = 1_000.0;
 
 #[component]
 pub fn Stage(props: &StageProps) -> Html {
+    let selected_key = use_state_eq(|| None);
     let ui = use_ui();
     let stage = use_node_ref();
     let canvas = use_node_ref();
@@ -124,7 +124,7 @@ pub fn Stage(props: &StageProps) -> Html {
                 if let Some(excerpt) = &excerpt { { other_producers(&ui, &excerpt.other_producers) } }
             </div>
             <ClusterMatrix screen={screen.clone()} selection={props.selection.clone()}
-                show_internal={props.show_internal} running={props.running} tapes={props.tapes.clone()}
+                show_internal={props.show_internal} running={props.running} selected_key={selected_key.clone()}
                 jumps={props.jumps} {has_bands}
                 listed_topic={excerpt.as_ref().map(|excerpt| excerpt.selected.clone())} />
             <div class="column clients consumers">

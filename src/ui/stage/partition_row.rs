@@ -6,7 +6,7 @@ use shore_lesson::Control;
 use shore_page_model::state::Selection;
 use shore_page_model::state::summary::outcomes::describe_outcome;
 use shore_view::message::{
-    BatchState, Group, Handling, Partition, Query, RecordTape, RecordText, TapeCell, TapeQuery, TapeRecord,
+    BatchState, Details, Group, Handling, Partition, Query, RecordTape, RecordText, TapeCell, TapeQuery, TapeRecord,
 };
 use shore_view::text;
 use yew::prelude::*;
@@ -30,8 +30,6 @@ const KEY_CHARS: usize = 9;
 pub struct PartitionRowProps {
     pub topic: Rc<str>,
     pub partition: Rc<Partition>,
-    /// `None` until the worker has sent it.
-    pub tape: Option<Rc<RecordTape>>,
     pub consumers: Vec<ConsumerPosition>,
     /// The committed offset of each group.
     pub commits: Vec<(String, i64)>,
@@ -45,6 +43,7 @@ pub struct PartitionRowProps {
     pub selection: Option<Selection>,
     /// The key of the selected record. In a topic with too many keys for colours, only this key has a colour.
     pub selected_key: Option<Rc<str>>,
+    pub set_selected_key: UseStateSetter<Option<Rc<str>>>,
     pub jumps: u32,
 }
 
@@ -76,8 +75,17 @@ pub fn PartitionRow(props: &PartitionRowProps) -> Html {
         sticky,
         lookup,
     };
-    use_query(Query::Tape(query), (partition.clone(), props.jumps, props.share_groups.clone()));
-    let tape = props.tape.clone().unwrap_or_default();
+    let details = use_query(Query::Tape(query), (partition.clone(), props.jumps, props.share_groups.clone()));
+    let tape = use_memo(details.clone(), |details| match details.as_deref() {
+        Some(Details::Tape(tape)) => tape.clone(),
+        _ => RecordTape::default(),
+    });
+    let set_selected_key = props.set_selected_key.clone();
+    use_effect_with(key_of_selection(props, &tape), move |key| {
+        if let Some(key) = key {
+            set_selected_key.set(key.clone());
+        }
+    });
     let title = if props.with_topic { format!("Records of {name}") } else { format!("Partition {}", partition.index) };
     let is_whole_log = tape.offsets().is_none_or(|(first, _)| first == 0) && from.is_none();
     let selection = Selection::Partition { topic: props.topic.clone(), partition: partition.index };
@@ -113,7 +121,7 @@ pub fn PartitionRow(props: &PartitionRowProps) -> Html {
             </header>
             <div class="record-tape" role="toolbar" aria-label={format!("Records of {name}")} onkeydown={move_focus}>
                 <>{ for (0..tape.cells.len()).map(|index| cell(&ui, props, &tape.cells, index)) }</>
-                if props.tape.is_some() && tape.cells.is_empty() {
+                if details.is_some() && tape.cells.is_empty() {
                     <span class="small muted">{ empty_text(partition) }</span>
                 }
             </div>
@@ -269,4 +277,14 @@ fn positions(consumers: &[ConsumerPosition], tape: &RecordTape) -> Html {
         }
     };
     html! { { for on_tape.enumerate().map(position) } }
+}
+
+/// `None` unless the selected record is in this partition, and `Some(None)` if the tape has no key for it.
+fn key_of_selection(props: &PartitionRowProps, tape: &RecordTape) -> Option<Option<Rc<str>>> {
+    // A row gets only a selection in its own partition.
+    let Some(Selection::Record { offset, .. }) = props.selection else { return None };
+    Some(tape.cells.iter().find_map(|cell| match cell {
+        TapeCell::Record(record) if record.offset == offset => record.text.key.clone(),
+        _ => None,
+    }))
 }

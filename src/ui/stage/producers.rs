@@ -14,6 +14,7 @@ use yew::prelude::*;
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::elements::{counter, since_reload};
 use crate::ui::live;
+use crate::ui::live::source;
 use crate::ui::security::client_access;
 
 #[derive(PartialEq, Properties)]
@@ -39,7 +40,7 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
             <button class="card-button" aria-label={format!("Producer {}", producer.name)}
                 onclick={ui.on_select(Selection::Producer { name: producer.name.clone() })}></button>
             <p class="name"><i class={classes!("dot", dot)}></i><span>{ live::name(&producer.name) }</span>
-                if producer.live.is_none() { { acks.clone() } }
+                if source().sees_inside_clients() { { acks.clone() } }
             </p>
             if !producer.topic.is_empty() {
                 <p class="small muted target">{ "to " }<code>{ live::name(&producer.topic) }</code>

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use shore_lesson::Control;
 use shore_page_model::protocol::{Command, ProjectCommand, RunChoice};
 use shore_page_model::state::summary::replica::health_summary;
-use shore_page_model::state::{App, CompareMsg, Dialog, FlowMsg, Msg};
+use shore_page_model::state::{App, Dialog, FlowMsg, Msg, View};
 use shore_sim::{Action, AdminAction, GroupProtocol};
 use shore_view::message::{NodeState, Screen};
 use yew::prelude::*;
@@ -24,6 +24,7 @@ use super::{browser, clusters};
 
 pub fn toolbar(ui: &Ui, app: &App) -> Html {
     let screen = &app.screen;
+    let view = app.view();
     html! {
         <section class="toolbar" aria-label="Toolbar">
             if app.is_stored() || (app.flow.is_stored && app.is_replay()) {
@@ -31,18 +32,18 @@ pub fn toolbar(ui: &Ui, app: &App) -> Html {
             }
             { screen.clusters.as_ref().map(|both| clusters::switch(ui, app, both)) }
             { view_switch(ui, app) }
-            if let Some(both) = screen.clusters.as_ref().filter(|_| app.shows_both_clusters()) {
+            if let Some(both) = screen.clusters.as_ref().filter(|_| view == View::BothClusters) {
                 if !ui.guide.is_limited {
                     <p class="cluster-health small muted">
                         { format!("Add and the drawer are for {}", both.site(both.shown).name) }
                     </p>
                 }
-            } else if !app.shows_comparison() {
+            } else if view != View::Compare {
                 { status(ui, screen) }
             }
-            if let Some(live) = &screen.live {
-                { live::bars::actions(ui, app, live) }
-            } else if app.shows_comparison() {
+            if app.source.has_outside_clients() {
+                { screen.live.as_ref().map(|status| live::bars::actions(ui, app, status)) }
+            } else if view == View::Compare {
                 <div class="group push">{ examples_button(ui) }</div>
             } else if app.compare.open_run.is_none() {
                 <Actions has_tasks={app.lesson.is_some()} is_editor_open={app.is_editor_open}
@@ -56,31 +57,27 @@ pub fn toolbar(ui: &Ui, app: &App) -> Html {
 }
 
 fn view_switch(ui: &Ui, app: &App) -> Html {
-    let has_figure = app.figure().is_some();
-    let shows_figure = has_figure && !app.hides_figure;
-    let has_flow = !ui.guide.is_limited || app.teaches_streams() || app.flow.is_shown;
-    let has_comparison = !ui.guide.is_lesson && app.source.controls_time() && app.compare.open_run.is_none();
-    let shows_stage = !shows_figure && !app.shows_comparison() && !app.shows_overview();
-    let choice = |label, is_flow: bool| {
-        view_button(ui, label, shows_stage && app.flow.is_shown == is_flow, Msg::Flow(FlowMsg::Show(is_flow)))
+    let view = app.view();
+    let has_flow = !ui.guide.is_limited || app.teaches_streams() || app.view_choice.prefers_flow();
+    let has_comparison = !ui.guide.is_lesson && app.can_show(View::Compare);
+    let is_for_both = app.can_show(View::BothClusters) && matches!(view, View::BothClusters | View::Compare);
+    let button = |label, target: View| {
+        app.can_show(target).then(|| view_button(ui, label, view == target, Msg::ShowView(target)))
     };
-    let is_for_both = app.screen.clusters.is_some() && (app.shows_both_clusters() || app.shows_comparison());
     html! {
-        if (has_figure || has_flow) && (!is_for_both || has_comparison) {
+        if (app.can_show(View::Figure) || has_flow) && (!is_for_both || has_comparison) {
             <div class="tabs view-switch" role="group" aria-label="View" title="Switch with V">
-                { has_figure.then(|| view_button(ui, "Figure", shows_figure, Msg::ShowFigure)) }
-                if app.screen.live.is_some() {
-                    { view_button(ui, "Overview", app.shows_overview(), Msg::ShowOverview) }
-                }
+                { button("Figure", View::Figure) }
+                { button("Overview", View::Overview) }
                 if is_for_both {
-                    { view_button(ui, "Overview", app.shows_both_clusters(), Msg::ShowBothClusters(true)) }
+                    { button("Overview", View::BothClusters) }
                 } else {
-                    { choice("Brokers", false) }
-                    { has_flow.then(|| choice("Flow", true)) }
+                    { button("Brokers", View::Brokers) }
+                    { button("Flow", View::Flow).filter(|_| has_flow) }
                 }
                 if has_comparison {
-                    <button class="button slim to-comparison" aria-pressed={app.shows_comparison().to_string()}
-                        onclick={ui.on_send(Msg::Compare(CompareMsg::Show(true)))}>{ "Compare" }</button>
+                    <button class="button slim to-comparison" aria-pressed={(view == View::Compare).to_string()}
+                        onclick={ui.on_send(Msg::ShowView(View::Compare))}>{ "Compare" }</button>
                 }
             </div>
         }

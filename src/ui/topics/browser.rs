@@ -8,7 +8,7 @@ use shore_page_model::state::Selection;
 use shore_page_model::state::record_tools::{Formats, PartitionOffset};
 use shore_page_model::state::summary::topics;
 use shore_view::message::dead_letter::is_error_header;
-use shore_view::message::{Query, Record, RecordPage, SeekTarget, Topic};
+use shore_view::message::{Details, Query, Record, SeekTarget, Topic};
 use shore_view::text;
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlElement, HtmlInputElement};
@@ -28,8 +28,6 @@ const OVERSCAN_ROWS: usize = 12;
 #[derive(PartialEq, Properties)]
 pub struct BrowserProps {
     pub topic: Rc<Topic>,
-    /// The worker's last response, and the id of its query.
-    pub records: Option<(u32, Rc<RecordPage>)>,
     pub formats: Formats,
     /// The records that this page has sent again.
     pub resent: Rc<BTreeSet<PartitionOffset>>,
@@ -72,9 +70,6 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
     let ui = use_ui();
     let selected = state.selected.setter();
     use_effect_with((props.resent.len(), props.jumps), move |_| selected.set(Selected::NONE));
-    if let Some((id, page)) = &props.records {
-        state.loader.borrow_mut().receive(*id, page);
-    }
     use_scroll_sync(state.clone(), scroll.clone(), props.topic.clone(), props.jumps);
 
     let show = state.callback(BrowserState::show);
@@ -202,6 +197,23 @@ fn use_scroll_sync(state: BrowserState, scroll: NodeRef, topic: Rc<Topic>, jumps
     let ui = use_ui();
     let BrowserState { view, loader, position, first_row, row_height, needs_refocus, .. } = state;
     let last_removed = use_mut_ref(|| 0);
+    let render = use_force_update();
+    let send_query = {
+        let loader = loader.clone();
+        move |query| {
+            let id = ui.link.query(Query::Records(query));
+            let link = ui.link.clone();
+            let loader = loader.clone();
+            let render = render.clone();
+            wasm_bindgen_futures::spawn_local(async move {
+                if let Ok(Details::Records(page)) = link.details_of(id).await {
+                    loader.borrow_mut().receive(id, &Rc::new(page));
+                    render.force_update();
+                }
+            });
+            id
+        }
+    };
     let rendered_first_row = *first_row;
     use_effect(move || {
         let Some(element) = scroll.cast::<HtmlElement>() else { return };
@@ -226,7 +238,7 @@ fn use_scroll_sync(state: BrowserState, scroll: NodeRef, topic: Rc<Topic>, jumps
         first_row.set(first);
         let max_scroll = (f64::from(element.scroll_height()) - visible).max(0.0);
         let margin = ScrollMargin { above: top / visible, below: (max_scroll - top) / visible };
-        loader.load_missing(&view, jumps, &topic, margin, |query| ui.link.query(Query::Records(query)));
+        loader.load_missing(&view, jumps, &topic, margin, send_query);
         if loader.shows(&view, jumps) {
             position.set(loader.list.position(if max_scroll > 0.0 { top / max_scroll } else { 1.0 }));
             let row = || element.query_selector("tbody button[tabindex='0']").ok()??.dyn_into::<HtmlElement>().ok();

@@ -5,11 +5,11 @@ use std::rc::Rc;
 use shore_page_model::state::summary::replica::health_summary;
 use shore_page_model::state::summary::topics;
 use shore_page_model::state::{Dialog, Msg, Selection};
-use shore_view::message::{Config, Outage, Query, Screen, Topic};
+use shore_view::message::{Config, Outage, Screen, Topic};
 use shore_view::text;
 use yew::prelude::*;
 
-use crate::ui::context::{use_query, use_ui};
+use crate::ui::context::{use_configs, use_ui};
 use crate::ui::router::{Link, use_current_route};
 use crate::ui::site::Route;
 
@@ -17,15 +17,13 @@ use crate::ui::site::Route;
 pub struct ListProps {
     pub screen: Screen,
     pub show_internal: bool,
-    /// The default topic configs.
-    pub defaults: Option<Rc<Vec<Config>>>,
 }
 
 #[component]
 pub fn TopicList(props: &ListProps) -> Html {
     let ui = use_ui();
-    let ListProps { screen, show_internal, defaults } = props;
-    use_query(Query::Configs { topic: None }, screen.is_ready());
+    let ListProps { screen, show_internal } = props;
+    let defaults = use_configs(None, screen.is_ready());
     let toggle = ui.on_send(Msg::ShowInternal(!show_internal));
     let defaults = defaults.as_deref().map_or(&[][..], Vec::as_slice);
     let route = use_current_route();

@@ -19,13 +19,11 @@ use super::context::use_ui;
 pub fn topics(app: &App, name: Option<&AttrValue>) -> Html {
     let screen = app.screen.clone();
     match name {
-        None => html! {
-            <TopicList {screen} show_internal={app.show_internal} defaults={app.defaults.clone()} />
-        },
+        None => html! { <TopicList {screen} show_internal={app.show_internal} /> },
         Some(name) => html! {
-            <TopicPage key={&**name} name={name.clone()} {screen} show_internal={app.show_internal}
-                configs={app.configs.clone().filter(|(owner, _)| **owner == **name).map(|(_, configs)| configs)}
-                defaults={app.defaults.clone()} records={app.records.clone()} formats={app.formats.of(name)}
+            <TopicPage key={format!("{:?} {name}", screen.clusters.as_ref().map(|both| both.shown))}
+                name={name.clone()} screen={screen.clone()} show_internal={app.show_internal}
+                formats={app.formats.of(name)}
                 resent={app.resent_of(name)}
                 jumps={app.jumps}
                 selection={app.selection.clone()} />

@@ -6,14 +6,14 @@ use std::rc::Rc;
 use shore_page_model::state::record_tools::{Formats, PartitionOffset};
 use shore_page_model::state::summary::topics::{self, listed_partitions};
 use shore_page_model::state::{Dialog, Selection};
-use shore_view::message::{Config, Outage, Partition, Query, RecordPage, Screen, Topic};
+use shore_view::message::{Outage, Partition, Screen, Topic};
 use shore_view::text;
 use yew::prelude::*;
 
 use super::browser::RecordBrowser;
 use super::list::{Breadcrumbs, ConsumerGroups};
 use super::use_internal_partitions;
-use crate::ui::context::{Ui, use_query, use_ui};
+use crate::ui::context::{Ui, use_configs, use_ui};
 use crate::ui::elements::table_head;
 use crate::ui::panel::{Configs, partition_button};
 
@@ -22,11 +22,6 @@ pub struct TopicProps {
     pub name: AttrValue,
     pub screen: Screen,
     pub show_internal: bool,
-    /// The configs of this topic.
-    pub configs: Option<Rc<Vec<Config>>>,
-    /// The default topic configs.
-    pub defaults: Option<Rc<Vec<Config>>>,
-    pub records: Option<(u32, Rc<RecordPage>)>,
     pub formats: Formats,
     pub resent: Rc<BTreeSet<PartitionOffset>>,
     pub jumps: u32,
@@ -51,12 +46,11 @@ pub fn TopicPage(props: &TopicProps) -> Html {
     html! {
         <div class="topics one">
             <Breadcrumbs />
-            <Head topic={topic.clone()} groups={topics::consumer_groups(screen, name)} defaults={props.defaults.clone()}
-                is_ready={screen.is_ready()} />
-            <RecordBrowser key={&*topic.id} topic={topic.clone()} records={props.records.clone()}
+            <Head topic={topic.clone()} groups={topics::consumer_groups(screen, name)} is_ready={screen.is_ready()} />
+            <RecordBrowser key={&*topic.id} topic={topic.clone()}
                 formats={props.formats} resent={props.resent.clone()} jumps={props.jumps}
                 selection={props.selection.clone()} />
-            <TopicSidebar topic={topic.clone()} configs={props.configs.clone()} is_ready={screen.is_ready()} />
+            <TopicSidebar topic={topic.clone()} is_ready={screen.is_ready()} />
         </div>
     }
 }
@@ -65,7 +59,6 @@ pub fn TopicPage(props: &TopicProps) -> Html {
 struct HeadProps {
     topic: Rc<Topic>,
     groups: Vec<Rc<str>>,
-    defaults: Option<Rc<Vec<Config>>>,
     is_ready: bool,
 }
 
@@ -73,8 +66,8 @@ struct HeadProps {
 fn Head(props: &HeadProps) -> Html {
     let ui = use_ui();
     let topic = &props.topic;
-    use_query(Query::Configs { topic: None }, props.is_ready);
-    let retention = topics::retention(topic, props.defaults.as_deref().map_or(&[], Vec::as_slice));
+    let defaults = use_configs(None, props.is_ready);
+    let retention = topics::retention(topic, defaults.as_deref().map_or(&[], Vec::as_slice));
     let retention = retention.map(|text| if text.starts_with("compacted") { text } else { format!("kept {text}") });
     let bytes = topic.partitions.iter().map(|partition| partition.bytes).sum();
     let name = || topic.name.clone();
@@ -106,7 +99,6 @@ fn Head(props: &HeadProps) -> Html {
 #[derive(PartialEq, Properties)]
 struct SidebarProps {
     topic: Rc<Topic>,
-    configs: Option<Rc<Vec<Config>>>,
     /// Whether a broker is running. Config queries need one.
     is_ready: bool,
 }
@@ -116,7 +108,7 @@ struct SidebarProps {
 fn TopicSidebar(props: &SidebarProps) -> Html {
     let ui = use_ui();
     let topic = &props.topic;
-    use_query(Query::Configs { topic: Some(topic.name.clone()) }, (topic.configs.clone(), props.is_ready));
+    let configs = use_configs(Some(topic.name.clone()), (topic.configs.clone(), props.is_ready));
     let add_partitions = ui.on_open(Dialog::CreatePartitions { topic: topic.name.clone() });
     let edit_configs = ui.on_open(Dialog::AlterConfigs { topic: topic.name.clone() });
     html! {
@@ -142,7 +134,7 @@ fn TopicSidebar(props: &SidebarProps) -> Html {
                         <button class="button slim push" onclick={edit_configs}>{ "Edit configs" }</button>
                     }
                 </header>
-                <Configs topic={topic.clone()} configs={props.configs.clone()} />
+                <Configs topic={topic.clone()} configs={configs.clone()} />
             </section>
         </div>
     }

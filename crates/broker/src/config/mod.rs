@@ -444,7 +444,7 @@ mod tests {
     fn every_used_config_is_read_somewhere() {
         let tables = ["config/broker.rs", "config/topic.rs"];
         let crates = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-        let mut directories = vec![crates.join("broker/src"), crates.join("native/src")];
+        let mut directories = vec![crates.join("broker/src"), crates.join("server/src")];
         let mut code = String::new();
         while let Some(directory) = directories.pop() {
             for entry in std::fs::read_dir(directory).expect("a directory") {

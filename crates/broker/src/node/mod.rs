@@ -353,6 +353,7 @@ impl Node {
             brokers: Vec::new(),
             features: BTreeMap::new(),
             group_configs: BTreeMap::new(),
+            broker_configs: BTreeMap::new(),
             topics: Vec::new(),
             groups: Vec::new(),
             transactions: Vec::new(),
@@ -367,6 +368,7 @@ impl Node {
             view.brokers = view::brokers(image);
             view.features = image.features.clone();
             view.group_configs = image.group_configs();
+            view.broker_configs = image.broker_configs();
         }
         if let Some(broker) = broker {
             view.metadata_end = broker.env.metadata.end_offset();

@@ -49,6 +49,7 @@ impl Topics {
             | AdminAction::ElectLeader { .. }
             | AdminAction::SpreadPartitions
             | AdminAction::ConfigureGroup { .. }
+            | AdminAction::ConfigureBrokers { .. }
             | AdminAction::SetOffsets { .. }
             | AdminAction::ResetOffsets { .. } => {}
         }

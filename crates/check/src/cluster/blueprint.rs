@@ -57,7 +57,7 @@ pub(super) struct Blueprint {
 
 impl Blueprint {
     pub fn of_seed(seed: u64) -> Self {
-        let random = &mut Random::stream(seed, "cluster blueprint");
+        let random = &mut Random::stream(seed, "cluster setup");
         let brokers = one_of(random, &[2, 3, 3, 3, 3, 4, 5]);
         let combined = [NodeId(1), NodeId(2), NodeId(3)];
         let controllers = match brokers {
@@ -130,7 +130,7 @@ impl Blueprint {
     }
 
     pub fn with_one_node(seed: u64) -> Self {
-        let random = &mut Random::stream(seed, "single node blueprint");
+        let random = &mut Random::stream(seed, "single node setup");
         let choices: [(&str, &[&str]); 8] = [
             // Short intervals, so that the node's periodic work happens during the run.
             ("log.retention.check.interval.ms", &["1000"]),

@@ -687,6 +687,7 @@ mod tests {
         (&["set-offsets"], "it sends the same request as reset-offsets"),
         (&["send-records"], "its records take the path of those of any producer"),
         (&["acknowledge", "configure-group"], "`modern_groups` plans them"),
+        (&["configure-brokers"], "it is a change of configs like `alter-configs`, and no fault"),
         (&["register-schema", "set-compatibility"], "they are HTTP requests like those that `registry` plans"),
         (&["fail-http", "delay-http"], "the service only misses a request, or gets it later"),
         (&["add-streams-app", "restart-streams-app"], "`streams` plans them"),

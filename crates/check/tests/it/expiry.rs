@@ -39,7 +39,7 @@ fn expired_segments_and_offsets_are_deleted_and_no_longer_returned() {
     world.subscribe();
     world.boot(config, Disk::Model(DiskModel::default()));
     for line in parse_script(SCRIPT).expect("the script is valid") {
-        world.act_at(Instant::ZERO + line.at, line.action);
+        world.act_at(Instant::ZERO + line.at, line.addressed.into_local().unwrap());
     }
     let end = Instant::ZERO + Duration::from_secs(180);
     let mut expired_offsets = 0;

@@ -74,9 +74,10 @@ impl<'a> Fields<'a> {
         self.fields.into_iter().map(|(name, (_, value))| (name, value)).collect_map()
     }
 
-    /// Sets the text of a field.
-    pub fn replace(&mut self, name: &str, value: &str) {
-        self.fields.insert(name.to_owned(), (self.verb_column, value.to_owned()));
+    /// Sets the text of a field, or removes the field.
+    pub fn replace(&mut self, name: &str, value: Option<&str>) {
+        self.fields.remove(name);
+        self.fields.extend(value.map(|value| (name.to_owned(), (self.verb_column, value.to_owned()))));
     }
 
     /// Returns an error about the line as a whole.

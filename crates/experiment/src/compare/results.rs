@@ -5,10 +5,8 @@ use std::rc::Rc;
 use serde::{Deserialize, Serialize};
 use shore_base::{Duration, SmallSort};
 use shore_broker::{broker_config_default, default_configs};
-use shore_sim::{
-    Action, ClusterAction, ConsumerSpec, LinkAction, NodeAction, ProducerSpec, SecurityAction, ZoneAction,
-};
-use shore_view::message::Pricing;
+use shore_sim::{Action, ClientSpec, ClusterAction, LinkAction, NodeAction, SecurityAction, ZoneAction};
+use shore_view::message::{LEFT_OUT, Pricing};
 use shore_view::text;
 
 use super::{Comparison, LETTERS, Measure, RunResult};
@@ -277,6 +275,7 @@ impl Comparison {
         if self.scenario.first_outage().is_some() && self.scenario.set_up.racks().len() > 1 {
             notes.push("The traffic between zones is that before the first failure.".to_owned());
         }
+        notes.push(LEFT_OUT.to_owned());
         notes
     }
 }
@@ -308,35 +307,22 @@ impl SetUp {
     /// Each timeout that differs from Apache Kafka's default, as `name=value`.
     pub(crate) fn unusual_timeouts(&self) -> Vec<String> {
         let mut found = Vec::new();
-        let mut compare = |name: &str, value: Duration, default: Duration| {
-            let text = format!("{name}={}", value.as_millis());
-            if value != default && !found.contains(&text) {
-                found.push(text);
+        for cluster in self.clusters() {
+            let producers = cluster.producers().cloned().map(ClientSpec::from);
+            for client in producers.chain(cluster.consumers().map(ClientSpec::from)) {
+                for config in client.configs().filter(|config| config.is_stated && config.name.ends_with(".ms")) {
+                    let text = format!("{}={}", config.name, config.value);
+                    if !found.contains(&text) {
+                        found.push(text);
+                    }
+                }
             }
-        };
-        let default = ProducerSpec::new("", "");
-        for spec in self.producers() {
-            compare("linger.ms", spec.linger, default.linger);
-            compare("request.timeout.ms", spec.request_timeout, default.request_timeout);
-            compare("delivery.timeout.ms", spec.delivery_timeout, default.delivery_timeout);
-            compare("max.block.ms", spec.max_block, default.max_block);
-        }
-        let default = ConsumerSpec::new("", "", "");
-        for spec in self.consumers() {
-            if spec.has_field("session-timeout") {
-                compare("session.timeout.ms", spec.session_timeout, default.session_timeout);
-            }
-            if let Some((own, usual)) = spec.auto_commit.zip(default.auto_commit).filter(|_| !spec.has_manual_commits())
-            {
-                compare("auto.commit.interval.ms", own, usual);
-            }
-            compare("max.poll.interval.ms", spec.max_poll_interval, default.max_poll_interval);
-            compare("fetch.max.wait.ms", spec.fetch_max_wait, default.fetch_max_wait);
         }
         let mut configs = default_configs(self.brokers as usize);
         if let Some(Action::Security(SecurityAction::ConfigureNodes { config })) = self.actions.first() {
             configs.extend(config.clone());
         }
+        configs.extend(self.dynamic_configs().map(|(_, name, value)| (name.clone(), value.clone())));
         for (name, value) in configs {
             let is_timeout = (name.ends_with(".ms") || name.ends_with(".seconds")) && !TAB_RETENTION.contains(&&*name);
             if is_timeout && broker_config_default(&name) != Some(&value) {

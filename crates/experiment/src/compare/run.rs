@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use shore_base::{Collect, Duration, Instant, Random, Uuid, WallTime};
 use shore_history::recording::Recording;
 use shore_ledger::{Counts, Histogram, Lag, Ledger, RecordEntry, Traffic, WithLedger};
-use shore_sim::{Action, ActorEvent, ClientSpec, Event, EventKind, SecurityAction, Side, World};
+use shore_sim::{Action, ActorEvent, AddressedAction, ClientSpec, Event, EventKind, SecurityAction, Side, World};
 use shore_view::capture::clusters::failover_losses;
 use shore_view::capture::ledger;
 use shore_view::message::ChartUnit;
@@ -134,7 +134,7 @@ pub fn run(
 }
 
 fn play(mut scenario: Scenario, number: u32, on_second: &mut dyn FnMut()) -> Result<RunResult, String> {
-    let mut producers: Vec<Action> = scenario.set_up.actions.extract_if(.., |action| adds_producer(action)).collect();
+    let producers = scenario.set_up.take_actions(|action| matches!(action, Action::Add(ClientSpec::Producer(_))));
     // A run is short enough to keep all its records, so it needs no retention that only protects the tab.
     if let Some(Action::Security(SecurityAction::ConfigureNodes { config })) = scenario.set_up.actions.first_mut() {
         config.retain(|name, _| !TAB_RETENTION.contains(&name.as_str()));
@@ -151,7 +151,7 @@ fn play(mut scenario: Scenario, number: u32, on_second: &mut dyn FnMut()) -> Res
     if let Some(problem) = run.problem.take() {
         return Err(format!("a client cannot start: {problem}"));
     }
-    for producer in producers.drain(..) {
+    for producer in producers {
         run.act(producer)?;
     }
     let mut leaders = Leaders::default();
@@ -180,16 +180,9 @@ fn play(mut scenario: Scenario, number: u32, on_second: &mut dyn FnMut()) -> Res
     })
 }
 
-fn adds_producer(action: &Action) -> bool {
-    match action {
-        Action::InCluster(_, action) => adds_producer(action),
-        action => matches!(action, Action::Add(ClientSpec::Producer(_))),
-    }
-}
-
 struct Run<'a> {
     world: World,
-    actions: Vec<(Instant, Action)>,
+    actions: Vec<(Instant, AddressedAction)>,
     /// The records that were lost and those that were handled twice, at the end of each second.
     totals: Vec<[u64; 2]>,
     /// The last problem that a client has reported.
@@ -198,9 +191,9 @@ struct Run<'a> {
 }
 
 impl Run<'_> {
-    fn act(&mut self, action: Action) -> Result<(), String> {
+    fn act(&mut self, action: AddressedAction) -> Result<(), String> {
         self.actions.push((self.world.now(), action.clone()));
-        self.world.act(action)?;
+        self.world.act_addressed(action)?;
         Ok(())
     }
 

@@ -4,15 +4,16 @@
 
 use std::collections::BTreeMap;
 
-use shore_base::Duration;
 use shore_broker::{
     RACK_AWARE_SELECTOR, SELECTOR_CONFIG, is_valid_broker_config, is_valid_topic_config, used_broker_configs,
     used_topic_configs,
 };
+use shore_sim::settings::{Kind, SETTINGS, Setting, Unit, config_value};
 use shore_sim::{
-    Action, AdminAction, ClientSpec, ClusterAction, ConsumerSpec, GroupAction, GroupProtocol, Replicas, SecurityAction,
-    Value,
+    Action, AdminAction, ClientSpec, ClusterAction, ConsumerSpec, GroupAction, GroupProtocol, ProducerSpec, Replicas,
+    SecurityAction, Value,
 };
+use shore_streams::Values;
 
 use crate::scenario::{Scenario, SetUp, Step};
 use crate::{ExperimentError, MAX_BROKERS};
@@ -35,12 +36,8 @@ struct Assignment {
 
 #[derive(Clone, Copy, PartialEq)]
 enum Target {
-    /// A field of `add-producer`.
-    Producer(&'static str),
-    /// A field of `add-consumer`.
-    Consumer(&'static str),
-    Protocol,
-    TimePerRecord,
+    /// One of [`SETTINGS`], or a config of Kafka Streams, or both.
+    Client,
     StaticMembers,
     Members,
     Partitions,
@@ -54,59 +51,36 @@ enum Target {
     Link(&'static str),
 }
 
-/// The settings of clients and the sizes, with the values that completion offers. Those of Kafka have its names.
-const SETTINGS: &[(&str, Target, &[&str])] = &[
-    ("acks", Target::Producer("acks"), &["all", "1", "0"]),
+const FLAG: &[&str] = &["true", "false"];
+
+/// The settings that only a variant has, with the values that completion offers.
+const OWN_SETTINGS: &[(&str, Target, &[&str])] = &[
     ("partitions", Target::Partitions, &[]),
     ("members", Target::Members, &[]),
-    ("time.per.record.ms", Target::TimePerRecord, &[]),
     ("replication.factor", Target::Replication, &[]),
     ("brokers", Target::Brokers, &[]),
-    ("linger.ms", Target::Producer("linger"), &[]),
-    ("batch.size", Target::Producer("batch"), &[]),
-    ("compression.type", Target::Producer("compression"), &["none", "gzip", "snappy", "lz4", "zstd"]),
-    ("enable.idempotence", Target::Producer("idempotence"), &["true", "false"]),
-    ("request.timeout.ms", Target::Producer("request-timeout"), &[]),
-    ("delivery.timeout.ms", Target::Producer("delivery-timeout"), &[]),
-    ("retries", Target::Producer("retries"), &[]),
-    ("max.in.flight.requests.per.connection", Target::Producer("in-flight"), &[]),
-    ("buffer.memory", Target::Producer("buffer"), &[]),
-    ("max.block.ms", Target::Producer("max-block"), &[]),
-    ("records.per.second", Target::Producer("rate"), &[]),
-    ("record.size", Target::Producer("size"), &[]),
-    ("keys", Target::Producer("keys"), &[]),
-    ("group.protocol", Target::Protocol, &["classic", "consumer"]),
-    (
-        "partition.assignment.strategy",
-        Target::Consumer("assignors"),
-        &["range", "roundrobin", "sticky", "cooperative-sticky"],
-    ),
-    ("group.remote.assignor", Target::Consumer("remote-assignor"), &["uniform", "range"]),
-    ("static.membership", Target::StaticMembers, &["true", "false"]),
-    ("session.timeout.ms", Target::Consumer("session-timeout"), &[]),
-    ("max.poll.records", Target::Consumer("max-poll-records"), &[]),
-    ("max.poll.interval.ms", Target::Consumer("max-poll-interval"), &[]),
-    ("auto.commit.interval.ms", Target::Consumer("auto-commit"), &[]),
-    ("fetch.min.bytes", Target::Consumer("fetch-min-bytes"), &[]),
-    ("fetch.max.wait.ms", Target::Consumer("fetch-max-wait"), &[]),
-    (FETCH_FROM_FOLLOWERS, Target::Consumer("rack-aware"), &["true", "false"]),
-    ("isolation.level", Target::Consumer("isolation"), &["read_uncommitted", "read_committed"]),
+    ("static.membership", Target::StaticMembers, FLAG),
+    (FETCH_FROM_FOLLOWERS, Target::Client, FLAG),
     ("offset.lag.max", Target::MirrorMaker, &[]),
     ("offset.flush.interval.ms", Target::MirrorMaker, &[]),
     ("emit.checkpoints.interval.seconds", Target::MirrorMaker, &[]),
     ("sync.group.offsets.interval.seconds", Target::MirrorMaker, &[]),
-    ("sync.group.offsets.enabled", Target::MirrorMaker, &["true", "false"]),
+    ("sync.group.offsets.enabled", Target::MirrorMaker, FLAG),
     ("cluster.link.latency.ms", Target::Link("latency"), &[]),
     ("cluster.link.bytes.per.second", Target::Link("bandwidth"), &[]),
 ];
 
 impl Variant {
-    /// Commas or spaces separate the settings. A comma before a word without `=` continues a list.
+    /// Commas or spaces separate the settings. A word without `=` is a unit, or continues a list.
     pub fn parse(text: &str) -> Result<Self, ExperimentError> {
         let text = text.split('=').map(str::trim).collect::<Vec<_>>().join("=");
         let mut assignments: Vec<Assignment> = Vec::new();
         for word in text.split([',', ' ']).filter(|word| !word.is_empty()) {
             let Some((name, value)) = word.split_once('=') else {
+                if let Some(last) = assignments.last_mut().filter(|_| Unit::is_symbol(word)) {
+                    last.value += word;
+                    continue;
+                }
                 let list = assignments
                     .last_mut()
                     .filter(|last| last.name.ends_with("strategy") || last.name.ends_with("policy"));
@@ -124,6 +98,10 @@ impl Variant {
             }
             assignments.push(Assignment { owner, name: name.to_owned(), value: value.to_owned() });
         }
+        for assignment in &mut assignments {
+            let value = config_value(&assignment.name, &assignment.value);
+            assignment.value = value.map_err(|error| assignment.invalid(error))?;
+        }
         // These decide which other settings are possible.
         let is_first = |assignment: &mut Assignment| ["group.protocol", "brokers"].contains(&&*assignment.name);
         let mut ordered: Vec<Assignment> = assignments.extract_if(.., is_first).collect();
@@ -137,7 +115,14 @@ impl Variant {
         for assignment in &self.0 {
             assignment.apply(&mut scenario)?;
         }
-        let set_up = &scenario.set_up;
+        for cluster in scenario.set_up.clusters() {
+            self.check(cluster, &scenario.set_up)?;
+        }
+        Ok(scenario)
+    }
+
+    /// Refuses what Kafka would refuse in one cluster. The brokers of both have the static configs of the `first`.
+    fn check(&self, set_up: &SetUp, first: &SetUp) -> Result<(), ExperimentError> {
         for producer in set_up.producers() {
             // Kafka's producer turns idempotence off by itself only if the config does not ask for it.
             let asks_for_idempotence = |it: &Assignment| {
@@ -149,7 +134,7 @@ impl Variant {
             }
             producer.check_settings().map_err(|problem| format!("for {}, {problem}", producer.name))?;
         }
-        let min_session_timeout = set_up.broker_config(MIN_SESSION_TIMEOUT).and_then(|text| text.parse().ok());
+        let min_session_timeout = first.broker_config(MIN_SESSION_TIMEOUT).and_then(|text| text.parse().ok());
         for consumer in set_up.consumers() {
             if let Some(least) = min_session_timeout.filter(|least| consumer.session_timeout.as_millis() < *least) {
                 return Err(format!("brokers refuse a session timeout below {MIN_SESSION_TIMEOUT}={least}").into());
@@ -159,7 +144,7 @@ impl Variant {
         if let Some((topic, _, replicas)) = set_up.topics().find(|(.., replicas)| *replicas as i32 > set_up.brokers) {
             return Err(format!("{replicas} replicas of {topic} need as many brokers").into());
         }
-        Ok(scenario)
+        Ok(())
     }
 }
 
@@ -182,13 +167,18 @@ impl Assignment {
             _ => {}
         }
         let is_used = match target {
-            Target::Members => self.set_members(set_up)?,
-            Target::Partitions | Target::Replication | Target::TopicConfig => self.change_topics(target, set_up)?,
-            _ => change_actions(scenario, |action| self.change_client(target, action))?,
+            Target::Members => set_up.change_clusters(&|cluster| self.set_members(cluster))?,
+            Target::Partitions | Target::Replication | Target::TopicConfig => {
+                set_up.change_clusters(&|cluster| self.change_topics(target, cluster))?
+            }
+            _ => change_actions(scenario, |action| self.change_action(action))?,
         };
+        let is_of = |client: ClientSpec| self.setting().is_some_and(|setting| setting.value(&client).is_some());
         let kind = match target {
             _ if is_used => return Ok(()),
-            Target::Producer(_) => "producer",
+            Target::Client if is_of(ProducerSpec::new("", "").into()) => "producer",
+            Target::Client if self.setting().is_none() => "Kafka Streams application",
+            Target::Client if !is_of(ConsumerSpec::new("", "", "").into()) => "transactional producer",
             Target::Partitions | Target::Replication | Target::TopicConfig => "topic",
             _ => "group",
         };
@@ -201,9 +191,10 @@ impl Assignment {
         let name = self.name.as_str();
         let is_topic_config = used_topic_configs().any(|known| known == name);
         let names_topic = set_up.topics().any(|(topic, ..)| self.owner.as_deref() == Some(topic));
-        let listed = SETTINGS.iter().find(|(known, ..)| *known == name).filter(|_| !(is_topic_config && names_topic));
-        match listed {
-            Some((_, target, _)) => Ok(*target),
+        let own = OWN_SETTINGS.iter().find(|(known, ..)| *known == name).map(|(_, target, _)| *target);
+        let of_client = client_settings().any(|(known, _)| known == name).then_some(Target::Client);
+        match own.or(of_client).filter(|_| !(is_topic_config && names_topic)) {
+            Some(target) => Ok(target),
             None if is_topic_config => Ok(Target::TopicConfig),
             None if used_broker_configs().any(|known| known == name) => Ok(Target::BrokerConfig),
             None if name == "consumers" => Err("write members for the number of consumers in a group".to_owned()),
@@ -220,6 +211,10 @@ impl Assignment {
                 _ => format!("{name} is not a setting that is simulated; choose one from the list"),
             }),
         }
+    }
+
+    fn setting(&self) -> Option<&'static Setting> {
+        Setting::find(if self.name == FETCH_FROM_FOLLOWERS { "client.rack" } else { &self.name })
     }
 
     fn applies_to(&self, name: &str) -> bool {
@@ -280,7 +275,14 @@ impl Assignment {
     fn set_link(&self, field: &str, set_up: &mut SetUp) -> Result<(), String> {
         let is_link = |action: &&mut Action| matches!(action, Action::Cluster(ClusterAction::SetLink { .. }));
         let link = set_up.actions.iter_mut().find(is_link);
-        self.set_field(link.ok_or_else(|| self.invalid("the set-up has no link to a second cluster"))?, field)
+        let link = link.ok_or_else(|| self.invalid("the set-up has no link to a second cluster"))?;
+        let (number, symbol) = match field {
+            "latency" => (self.value.clone(), "ms"),
+            _ => (Unit::Bytes.convert(&self.value).map_err(|error| self.invalid(error))?, ""),
+        };
+        let changed = link.with_field(field, Some(&format!("{number}{symbol}")));
+        *link = changed.map_err(|_| self.invalid("write a whole number"))?;
+        Ok(())
     }
 
     fn set_replica_selector(&self, set_up: &mut SetUp) -> Result<(), String> {
@@ -302,7 +304,18 @@ impl Assignment {
         config.insert(self.name.clone(), self.value.clone());
         set_up.actions.retain(|action| !matches!(action, Action::Security(SecurityAction::ConfigureNodes { .. })));
         set_up.actions.insert(0, Action::Security(SecurityAction::ConfigureNodes { config }));
-        Ok(())
+        set_up.change_clusters(&|cluster| Ok(self.remove_dynamic_config(cluster))).map(drop)
+    }
+
+    /// A dynamic config would override the static one of the variant. Returns whether there was any.
+    fn remove_dynamic_config(&self, set_up: &mut SetUp) -> bool {
+        let mut is_removed = false;
+        for action in &mut set_up.actions {
+            if let Action::Admin(AdminAction::ConfigureBrokers { config, .. }) = action {
+                is_removed |= config.remove(&self.name).is_some();
+            }
+        }
+        is_removed
     }
 
     fn change_topics(&self, target: Target, set_up: &mut SetUp) -> Result<bool, String> {
@@ -347,70 +360,57 @@ impl Assignment {
     }
 
     /// Returns whether the action has a client to which this setting applies.
-    fn change_client(&self, target: Target, action: &mut Action) -> Result<bool, String> {
-        if let Action::InCluster(_, action) = action {
-            return self.change_client(target, action);
+    fn change_action(&self, action: &mut Action) -> Result<bool, String> {
+        match action {
+            Action::Add(client) | Action::Restart(client) => self.change_client(client),
+            Action::Group(GroupAction::Set { settings, .. }) => {
+                let mut client = ClientSpec::Consumer(*settings.clone());
+                let is_changed = self.change_client(&mut client)?;
+                if let ClientSpec::Consumer(changed) = client {
+                    **settings = changed;
+                }
+                Ok(is_changed)
+            }
+            _ => Ok(false),
         }
-        if let Target::Producer(field) = target {
-            let (Action::Add(ClientSpec::Producer(spec)) | Action::Restart(ClientSpec::Producer(spec))) = action else {
-                return Ok(false);
-            };
-            let applies = self.applies_to(&spec.name);
-            return if applies { self.set_field(action, field).map(|()| true) } else { Ok(false) };
+    }
+
+    fn change_client(&self, client: &mut ClientSpec) -> Result<bool, String> {
+        if !self.applies_to(client.group().unwrap_or(client.name())) {
+            return Ok(false);
         }
-        let Some(spec) = consumer_in(action).filter(|spec| self.applies_to(&spec.group)) else { return Ok(false) };
-        match target {
-            Target::Consumer("session-timeout") if spec.protocol == GroupProtocol::Consumer => {
-                return Err(self.invalid("with the consumer protocol, set group.consumer.session.timeout.ms"));
+        match client {
+            ClientSpec::Streams(spec) if streams_configs().any(|(name, _)| name == self.name) => {
+                spec.configs.insert(self.name.clone(), self.value.clone());
+                shore_streams::Config::new(&spec.application_id, &spec.configs).map_err(|error| self.invalid(error))?;
+                return Ok(true);
             }
-            Target::Consumer("auto-commit") if spec.has_manual_commits() => {
-                return Err(self.invalid(format!("{} commits manually", spec.group)));
-            }
-            Target::Consumer(field) if !spec.has_field(field) => {
-                return Err(self.invalid(format!("{} has the {} protocol", spec.group, spec.protocol)));
-            }
-            Target::Consumer(field) => self.set_field(action, field)?,
-            Target::Protocol => spec.protocol = Value::parse(&self.value).map_err(|error| self.invalid(error))?,
-            Target::TimePerRecord => {
-                let millis = self.value.parse::<f64>().ok().filter(|millis| (0.0..=1e6).contains(millis));
-                let millis = millis.ok_or_else(|| self.invalid("write a number from 0 to 1000000"))?;
-                spec.pace = ConsumerSpec::pace_for(Duration::from_micros((millis * 1_000.0) as u64));
-            }
-            _ => {
+            ClientSpec::Consumer(spec) if self.name == "static.membership" => {
                 let is_static = bool::parse(&self.value).map_err(|error| self.invalid(error))?;
                 // The members of `set-group` have no name yet, and each gets its own.
                 spec.instance_id =
                     is_static.then(|| if spec.name.is_empty() { &spec.group } else { &spec.name }.clone());
+                return Ok(true);
             }
+            ClientSpec::Consumer(spec) => self.check_consumer(spec)?,
+            _ => {}
         }
+        let Some(setting) = self.setting().filter(|setting| setting.applies_to(client)) else { return Ok(false) };
+        *client = setting.set(client, &self.value).map_err(|error| self.invalid(error))?;
         Ok(true)
     }
 
-    fn set_field(&self, action: &mut Action, field: &str) -> Result<(), String> {
-        let value = match &*self.value {
-            value if self.name.ends_with(".ms") => {
-                format!("{}ms", value.parse::<u32>().map_err(|_| self.invalid("write a whole number of milliseconds"))?)
+    /// Refuses a setting of consumers that would have no effect on this one.
+    fn check_consumer(&self, spec: &ConsumerSpec) -> Result<(), String> {
+        let reason = match self.setting().map_or("", |setting| setting.field) {
+            "session-timeout" if spec.protocol == GroupProtocol::Consumer => {
+                "with the consumer protocol, set group.consumer.session.timeout.ms".to_owned()
             }
-            "-1" if field == "acks" => "all".to_owned(),
-            value if field == "assignors" => value.split(',').map(short_assignor).collect::<Vec<_>>().join(","),
-            value => value.to_owned(),
+            "auto-commit" if spec.has_manual_commits() => format!("{} commits manually", spec.group),
+            field if !spec.has_field(field) => format!("{} has the {} protocol", spec.group, spec.protocol),
+            _ => return Ok(()),
         };
-        *action = action.with_field(field, &value).map_err(|error| {
-            // The message begins with the name of the field, which the visitor has not written.
-            self.invalid(error.message.split_once(": ").map_or(&*error.message, |(_, reason)| reason))
-        })?;
-        Ok(())
-    }
-}
-
-/// A real config names an assignor by its Java class.
-fn short_assignor(name: &str) -> &str {
-    match name.rsplit('.').next().unwrap_or(name) {
-        "RangeAssignor" => "range",
-        "RoundRobinAssignor" => "roundrobin",
-        "StickyAssignor" => "sticky",
-        "CooperativeStickyAssignor" => "cooperative-sticky",
-        _ => name,
+        Err(self.invalid(reason))
     }
 }
 
@@ -447,14 +447,13 @@ fn change_actions(
     scenario: &mut Scenario,
     change: impl Fn(&mut Action) -> Result<bool, String>,
 ) -> Result<bool, String> {
-    let mut is_used = false;
-    for action in &mut scenario.set_up.actions {
-        is_used |= change(action)?;
-    }
+    let is_used = scenario.set_up.change_clusters(&|cluster| {
+        cluster.actions.iter_mut().try_fold(false, |is_used, action| Ok(is_used | change(action)?))
+    })?;
     for step in &mut scenario.steps {
-        let mut action = step.action();
-        if change(&mut action)? {
-            *step = Step::of(step.at, &action);
+        let mut addressed = step.addressed_action();
+        if change(&mut addressed.action)? {
+            *step = Step::of(step.at, &addressed);
         }
     }
     Ok(is_used)
@@ -476,7 +475,27 @@ fn place_again(set_up: &mut SetUp, topic: &str, partitions: usize, replicas: usi
 }
 
 fn all_names() -> impl Iterator<Item = &'static str> {
-    SETTINGS.iter().map(|(name, ..)| *name).chain(used_topic_configs()).chain(used_broker_configs())
+    settings().map(|(name, _)| name).chain(used_topic_configs()).chain(used_broker_configs())
+}
+
+/// The names of all settings but the configs of topics and brokers, with the values that completion offers.
+fn settings() -> impl Iterator<Item = (&'static str, Vec<&'static str>)> {
+    OWN_SETTINGS.iter().map(|(name, _, choices)| (*name, choices.to_vec())).chain(client_settings())
+}
+
+/// Leaves out the settings whose values must differ between clients.
+fn client_settings() -> impl Iterator<Item = (&'static str, Vec<&'static str>)> {
+    let common = SETTINGS.iter().filter(|setting| !matches!(setting.kind, Kind::Id | Kind::Zone));
+    common.map(|setting| (setting.name, setting.choices())).chain(streams_configs())
+}
+
+/// Leaves out the configs that can have only one value.
+fn streams_configs() -> impl Iterator<Item = (&'static str, Vec<&'static str>)> {
+    shore_streams::CONFIGS.iter().filter_map(|(name, _, values)| match values {
+        Values::Words([_]) => None,
+        Values::Words(choices) | Values::Classes(_, choices) => Some((*name, choices.to_vec())),
+        Values::From(_) | Values::Topic => Some((*name, Vec::new())),
+    })
 }
 
 /// How many characters two names have in common at their beginnings and their ends.
@@ -491,8 +510,8 @@ pub fn completions(text: &str) -> Vec<String> {
     let (before, word) = text.split_at(text.rfind([',', ' ', ':']).map_or(0, |index| index + 1));
     let mut found: Vec<String> = Vec::new();
     if let Some((name, typed)) = word.split_once('=') {
-        let values = SETTINGS.iter().filter(|(known, ..)| *known == name).flat_map(|(.., values)| *values);
-        let values = values.filter(|value| value.starts_with(typed) && **value != typed);
+        let values = settings().find(|(known, _)| *known == name).into_iter().flat_map(|(_, values)| values);
+        let values = values.filter(|value| value.starts_with(typed) && *value != typed);
         return values.map(|value| format!("{before}{name}={value}")).collect();
     }
     // Operators know fetching from followers by the consumer's config.

@@ -55,7 +55,7 @@ impl Scenario {
         let brokers = brokers.ok().filter(|count| (1..=MAX_BROKERS).contains(count));
         let brokers = brokers.ok_or_else(|| format!("a tab runs 1 to {MAX_BROKERS} brokers"))?;
         let end = comments(text, "End").next().map_or(Ok(DEFAULT_END), Duration::parse).map_err(String::from)?;
-        let set_up = SetUp { brokers, actions: script.into_iter().map(|line| line.action).collect() };
+        let set_up = SetUp::of_actions(brokers, script.into_iter().map(|line| line.addressed).collect())?;
         let mut scenario = Self { set_up, steps: Vec::new(), end };
         for line in comments(text, "Step") {
             let (at, action) = line.split_once(' ').unwrap_or((line, ""));
@@ -106,9 +106,13 @@ impl Scenario {
     /// Refuses a step that names the leader of an unknown partition. Only a run shows what other steps create.
     pub(crate) fn check_leaders(&self) -> Result<(), String> {
         for step in self.steps.iter().take_while(|step| !matches!(step.action(), Action::Admin(_))) {
+            let Some(cluster) = self.set_up.cluster_of(&step.addressed_action()) else { continue };
+            let has_mirror_maker = self.set_up.mirror_properties().is_some();
             for name in step.leaders() {
                 let (topic, index) = step::split_partition(name).unwrap_or_default();
-                if !self.set_up.topics().any(|(known, partitions, _)| known == topic && index < partitions) {
+                let partitions = cluster.topics().find(|(known, ..)| *known == topic).map(|(_, count, _)| count);
+                // MirrorMaker creates topics while the scenario runs.
+                if !partitions.map_or(has_mirror_maker, |count| index < count) {
                     return Err(format!("the step at {} names {name}, which is not a partition", clock(step.at)));
                 }
             }

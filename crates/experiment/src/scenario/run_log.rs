@@ -8,7 +8,8 @@ use std::rc::Rc;
 
 use shore_base::{Duration, Instant};
 use shore_sim::{
-    Action, AdminAction, ClientAction, ClientSpec, ClusterAction, GroupAction, NodeAction, RestartAction, World,
+    Action, AddressedAction, AdminAction, ClientAction, ClientSpec, ClusterAction, GroupAction, NodeAction,
+    RestartAction, World,
 };
 use shore_view::capture::Observer;
 
@@ -60,15 +61,17 @@ impl RunLog {
     }
 
     /// Call this before the world performs the action.
-    pub fn prepare(&mut self, world: &World, observer: &Observer, action: &Action) {
-        let role = role_of(action, world);
+    pub fn prepare(&mut self, world: &World, observer: &Observer, addressed: &AddressedAction) {
+        let action = &addressed.action;
+        let cluster = world.side(world.recipient(addressed));
+        let role = role_of(action, cluster);
         if role == Role::None {
             return;
         }
         let log = Rc::make_mut(&mut self.0);
-        log.add_changes(world, action);
+        log.add_changes(cluster, action);
         let is_load = |step: &Step| role_of(&step.action(), world) == Role::Load;
-        let adds_part = log.set_up.as_ref().is_some_and(|set_up| adds_missing_part(action, set_up, world));
+        let adds_part = log.set_up.as_ref().is_some_and(|set_up| adds_missing_part(addressed, set_up, world));
         if role == Role::SetUp && (adds_part || log.steps.iter().all(is_load)) {
             log.set_up = None;
             log.steps.clear();
@@ -78,14 +81,14 @@ impl RunLog {
         let at = Duration::from_millis(world.now().since(Instant::ZERO).as_millis() as u64);
         if let Action::Client(name, ClientAction::SetRate { .. }) = action {
             let is_replaced = |last: &mut Step| {
-                let is_same =
-                    matches!(last.action(), Action::Client(other, ClientAction::SetRate { .. }) if other == *name);
-                is_same && at < last.at + MERGE_TIME
+                let AddressedAction { cluster, action } = last.addressed_action();
+                let is_same = matches!(action, Action::Client(other, ClientAction::SetRate { .. }) if other == *name);
+                is_same && cluster == addressed.cluster && at < last.at + MERGE_TIME
             };
             log.steps.pop_if(is_replaced);
         }
         if log.steps.len() < MAX_STEPS {
-            log.steps.push(Step::of(at, action));
+            log.steps.push(Step::of(at, addressed));
         }
     }
 }
@@ -123,11 +126,13 @@ impl Log {
     }
 }
 
-fn adds_missing_part(action: &Action, set_up: &SetUp, world: &World) -> bool {
-    match action {
+fn adds_missing_part(addressed: &AddressedAction, set_up: &SetUp, world: &World) -> bool {
+    match addressed.action {
         // After a failover, the world no longer has the clients of the set-up.
         _ if world.failover().is_some() => false,
-        Action::RollingRestart(RestartAction::AssignRacks { .. }) => set_up.racks().is_empty(),
+        Action::RollingRestart(RestartAction::AssignRacks { .. }) => {
+            set_up.cluster_of(addressed).is_some_and(|cluster| cluster.racks().is_empty())
+        }
         Action::Cluster(ClusterAction::Add { .. }) => set_up.second_cluster().is_none(),
         Action::Cluster(ClusterAction::StartMirrorMaker { .. }) => set_up.mirror_properties().is_none(),
         _ => false,
@@ -142,10 +147,6 @@ fn role_of(action: &Action, world: &World) -> Role {
     match action {
         Action::Node(_, NodeAction::SetRack { .. }) | Action::RollingRestart(RestartAction::AssignRacks { .. }) => {
             Role::SetUp
-        }
-        Action::InCluster(..) => {
-            let (side, action) = world.recipient(action);
-            role_of(action, world.side(side))
         }
         Action::Cluster(action) if action.is_fault_or_repair() => Role::Fault,
         Action::Zone(action) if action.is_fault_or_repair() => Role::Fault,

@@ -8,8 +8,9 @@ use shore_history::recording::InitialState;
 use shore_history::reload::set_rack;
 use shore_sim::layout::{Layout, base_config, on_localhost};
 use shore_sim::{
-    Action, AdminAction, ClientAction, ClientSpec, ClusterAction, ConnectAction, ConsumerSpec, GroupAction,
-    GroupProtocol, NodeAction, ProducerSpec, ScriptLine, SecurityAction, Value, World, format_script,
+    Action, AddressedAction, AdminAction, ClientAction, ClientSpec, ClusterAction, ConnectAction, ConsumerSpec,
+    GroupAction, GroupProtocol, NodeAction, ProducerSpec, ScriptLine, SecurityAction, Side, Value, World,
+    format_script,
 };
 use shore_view::capture::{Observer, share};
 use shore_view::text;
@@ -43,25 +44,93 @@ const REPORTED_MIRROR_KEYS: [&str; 9] = [
 #[derive(Clone, Debug, PartialEq)]
 pub struct SetUp {
     pub brokers: i32,
+    /// The actions on this cluster. The first cluster also has those on both, such as `add-cluster`.
     pub actions: Vec<Action>,
+    /// The second cluster, which is a set-up as its world is a world.
+    pub second: Option<Box<Self>>,
 }
 
 impl Default for SetUp {
     /// Enough brokers to tolerate the loss of one.
     fn default() -> Self {
-        Self { brokers: 3, actions: Vec::new() }
+        Self::empty(3)
     }
 }
 
 impl SetUp {
     /// The set-up of a world.
     pub fn of(world: &World, observer: &Observer) -> Self {
-        let mut actions = Vec::from_iter(world.node_config_action());
-        actions.extend(world.broker_config_actions());
+        let of_nodes = world.node_config_action().into_iter().chain(world.broker_config_actions());
+        let mut actions: Vec<_> = of_nodes.map(AddressedAction::from).collect();
         actions.extend(share::content_actions(world, observer));
         // A paused consumer is a fault.
-        actions.retain(|action| !matches!(action, Action::Client(_, ClientAction::Pause)));
-        Self { brokers: share::broker_count(world), actions }
+        actions.retain(|addressed| !matches!(addressed.action, Action::Client(_, ClientAction::Pause)));
+        Self::of_actions(share::broker_count(world), actions).expect("a world names only its own clusters")
+    }
+
+    /// Brokers without topics and clients.
+    pub fn empty(brokers: i32) -> Self {
+        Self { brokers, actions: Vec::new(), second: None }
+    }
+
+    /// Gives each cluster its actions.
+    pub(super) fn of_actions(brokers: i32, actions: Vec<AddressedAction>) -> Result<Self, String> {
+        let mut set_up = Self::empty(brokers);
+        for addressed in actions {
+            if let Action::Cluster(ClusterAction::Add { brokers, .. }) = addressed.action {
+                set_up.second.get_or_insert_with(|| Box::new(Self::empty(brokers)));
+            }
+            match (set_up.recipient(&addressed)?, &mut set_up.second) {
+                (Side::Second, Some(second)) => second.actions.push(addressed.action),
+                _ => set_up.actions.push(addressed.action),
+            }
+        }
+        Ok(set_up)
+    }
+
+    /// The cluster that an action applies to.
+    fn recipient(&self, addressed: &AddressedAction) -> Result<Side, String> {
+        let Some(name) = addressed.cluster.as_deref() else { return Ok(Side::First) };
+        match self.second_cluster() {
+            Some((_, second, _)) if name == second && addressed.action.applies_to_one_cluster() => Ok(Side::Second),
+            Some((first, second, _)) if name == first || name == second => Ok(Side::First),
+            _ => Err(format!("the set-up has no cluster called {name}")),
+        }
+    }
+
+    /// The set-up of the cluster that an action applies to. `None` if only a step adds that cluster.
+    pub(crate) fn cluster_of(&self, addressed: &AddressedAction) -> Option<&Self> {
+        match self.recipient(addressed).ok()? {
+            Side::First => Some(self),
+            Side::Second => self.second.as_deref(),
+        }
+    }
+
+    /// The set-up of each cluster.
+    pub(crate) fn clusters(&self) -> impl Iterator<Item = &Self> {
+        [self].into_iter().chain(self.second.as_deref())
+    }
+
+    /// Changes each cluster. Returns whether `change` has accepted one.
+    pub(crate) fn change_clusters(
+        &mut self,
+        change: &dyn Fn(&mut Self) -> Result<bool, String>,
+    ) -> Result<bool, String> {
+        Ok(change(self)? | self.second.as_deref_mut().map_or(Ok(false), change)?)
+    }
+
+    /// Removes some actions from both clusters, and returns them.
+    pub(crate) fn take_actions(&mut self, is_taken: fn(&Action) -> bool) -> Vec<AddressedAction> {
+        let mut taken: Vec<_> = self.actions.extract_if(.., |it| is_taken(it)).map(AddressedAction::from).collect();
+        let cluster = self.second_name();
+        for action in self.second.iter_mut().flat_map(|second| second.take_actions(is_taken)) {
+            taken.push(AddressedAction { cluster: cluster.clone(), ..action });
+        }
+        taken
+    }
+
+    fn second_name(&self) -> Option<String> {
+        self.second_cluster().map(|(_, name, _)| name.to_owned())
     }
 
     /// The text of a script with these actions.
@@ -69,8 +138,25 @@ impl SetUp {
         format_script(&self.lines())
     }
 
+    /// MirrorMaker would create the topics of the second cluster itself, so that cluster is set up before it starts.
     fn lines(&self) -> Vec<ScriptLine> {
-        self.actions.iter().map(|action| ScriptLine { at: Duration::ZERO, action: action.clone() }).collect()
+        let starts_mirror_maker = |action| matches!(action, &Action::Cluster(ClusterAction::StartMirrorMaker { .. }));
+        let index = self.actions.iter().position(starts_mirror_maker).unwrap_or(self.actions.len());
+        let (before, after) = self.actions.split_at(index);
+        let of_second = self.second.as_ref().map_or(&[][..], |second| &second.actions);
+        let mut lines = Vec::new();
+        for (cluster, actions) in [(None, before), (self.second_name(), of_second), (None, after)] {
+            let address = |action: &Action| AddressedAction { cluster: cluster.clone(), action: action.clone() };
+            lines.extend(actions.iter().map(|action| ScriptLine { at: Duration::ZERO, addressed: address(action) }));
+        }
+        lines
+    }
+
+    /// Whether both have the same actions. A restart changes the order of the clients, which does not matter.
+    pub fn is_same_system(&self, other: &Self) -> bool {
+        let [lines, other_lines] = [self, other].map(Self::lines);
+        let has_same_size = (self.brokers, lines.len()) == (other.brokers, other_lines.len());
+        has_same_size && lines.iter().all(|line| other_lines.contains(line))
     }
 
     /// How a world with this set-up begins.
@@ -166,9 +252,13 @@ impl SetUp {
                 && let Some(burst) = spec.burst.take()
             {
                 let set_rate = |rate| Action::Client(spec.name.clone(), ClientAction::SetRate { rate });
-                steps.push(Step::of(burst.start, &set_rate(burst.rate)));
-                steps.push(Step::of(burst.start + burst.length, &set_rate(spec.rate)));
+                steps.push(Step::of(burst.start, &set_rate(burst.rate).into()));
+                steps.push(Step::of(burst.start + burst.length, &set_rate(spec.rate).into()));
             }
+        }
+        let cluster = self.second_name();
+        for step in self.second.iter_mut().flat_map(|second| second.take_bursts()) {
+            steps.push(Step::of(step.at, &AddressedAction { cluster: cluster.clone(), action: step.action() }));
         }
         steps
     }
@@ -219,15 +309,23 @@ impl SetUp {
             };
             rows.push((name.clone(), kind.to_owned()));
         }
+        if let (Some((_, cluster, _)), Some(set_up)) = (second, &self.second) {
+            // Its first row is about its brokers, which are listed already.
+            let parts = set_up.describe().into_iter().skip(1);
+            rows.extend(parts.map(|(name, about)| (format!("{name} in {cluster}"), about)));
+        }
         rows
     }
 
     fn describe_cluster(&self) -> String {
-        let brokers = text::count(self.brokers, "broker");
-        match self.racks().len() {
-            0 => brokers,
-            count => format!("{brokers} in {}", text::count(count, "zone")),
+        let mut about = text::count(self.brokers, "broker");
+        let zones = self.racks().len();
+        about.extend((zones > 0).then(|| format!(" in {}", text::count(zones, "zone"))));
+        for (broker, name, value) in self.dynamic_configs().filter(|(_, name, _)| is_worth_listing(name)) {
+            about += &format!(", {name}={value}");
+            about.extend(broker.map(|id| format!(" on broker {id}")));
         }
+        about
     }
 
     fn describe_second_cluster(&self, brokers: i32) -> String {
@@ -262,7 +360,18 @@ impl SetUp {
             Some(Action::Security(SecurityAction::ConfigureNodes { config })) => config.get(name),
             _ => None,
         };
-        own.map(String::as_str).or(shore_broker::broker_config_default(name))
+        let for_all = self.dynamic_configs().filter(|(broker, ..)| broker.is_none());
+        let dynamic = for_all.filter(|(_, known, _)| *known == name).map(|(.., value)| value).last();
+        dynamic.or(own).map(String::as_str).or(shore_broker::broker_config_default(name))
+    }
+
+    /// The broker, the name and the value of each dynamic config. One without a broker is the default of all.
+    pub(crate) fn dynamic_configs(&self) -> impl Iterator<Item = (Option<i32>, &String, &String)> {
+        let of_brokers = self.actions.iter().filter_map(|action| match action {
+            Action::Admin(AdminAction::ConfigureBrokers { broker, config, .. }) => Some((*broker, config)),
+            _ => None,
+        });
+        of_brokers.flat_map(|(broker, config)| config.iter().map(move |(name, value)| (broker, name, value)))
     }
 
     fn topic_config(&self, topic: &str, key: &str) -> Option<&String> {
@@ -271,6 +380,12 @@ impl SetUp {
             _ => None,
         })
     }
+}
+
+/// Whether a broker config has an effect, and is no password.
+fn is_worth_listing(config: &str) -> bool {
+    let is_secret = shore_wire::security::SECRET_NAMES.iter().any(|secret| config.ends_with(secret));
+    !is_secret && shore_broker::used_broker_configs().any(|used| used == config)
 }
 
 /// The consumers that an action adds to a new cluster.

@@ -5,8 +5,8 @@
 
 use shore_base::Duration;
 use shore_sim::{
-    Action, AdminAction, ClientAction, ClientSpec, ClusterAction, GroupAction, LinkAction, LinkEnd, NodeAction,
-    ParseActionError, RestartAction, Value, World, ZoneAction,
+    Action, AddressedAction, AdminAction, ClientAction, ClientSpec, ClusterAction, GroupAction, LinkAction, LinkEnd,
+    NodeAction, ParseActionError, RestartAction, Side, Value, World, ZoneAction,
 };
 use shore_view::text;
 
@@ -38,14 +38,14 @@ impl Step {
         if let Some(name) = step.leaders().into_iter().find(|name| split_partition(name).is_none()) {
             return Err(format!("\"{name}\" is not a partition; write leader:TOPIC-NUMBER").into());
         }
-        match step.with_placeholders().map_err(|error| error.message)? {
+        match step.with_placeholders().map_err(|error| error.message)?.action {
             Action::Clock(_) => Err("a step cannot change the clock".into()),
             _ => Ok(step),
         }
     }
 
     /// A step whose brokers have numbers.
-    pub fn of(at: Duration, action: &Action) -> Self {
+    pub fn of(at: Duration, action: &AddressedAction) -> Self {
         Self { at, text: action.to_string() }
     }
 
@@ -55,8 +55,13 @@ impl Step {
     }
 
     /// The action, in which impossible broker ids stand for the leaders.
-    pub fn action(&self) -> Action {
+    pub fn addressed_action(&self) -> AddressedAction {
         self.with_placeholders().expect("the constructors have checked the text")
+    }
+
+    /// What the step does, in whichever cluster.
+    pub fn action(&self) -> Action {
+        self.addressed_action().action
     }
 
     /// The names of the partitions whose leaders the step names.
@@ -65,11 +70,11 @@ impl Step {
         words.filter_map(|word| Some(word.split_once(LEADER)?.1)).collect()
     }
 
-    fn with_placeholders(&self) -> Result<Action, ParseActionError> {
+    fn with_placeholders(&self) -> Result<AddressedAction, ParseActionError> {
         self.with_brokers((0..).map(|index| PLACEHOLDER - index))
     }
 
-    fn with_brokers(&self, mut brokers: impl Iterator<Item = i32>) -> Result<Action, ParseActionError> {
+    fn with_brokers(&self, mut brokers: impl Iterator<Item = i32>) -> Result<AddressedAction, ParseActionError> {
         let replace = |word: &str| match word.split_once(LEADER) {
             Some((field, _)) => format!("{field}={}", brokers.next().unwrap_or(PLACEHOLDER)),
             None => word.to_owned(),
@@ -79,7 +84,9 @@ impl Step {
 
     /// When the step has ended. For a rolling restart, that is an estimate.
     pub(crate) fn end(&self, set_up: &SetUp) -> Duration {
-        let length = match self.action() {
+        let addressed = self.addressed_action();
+        let set_up = set_up.cluster_of(&addressed).unwrap_or(set_up);
+        let length = match addressed.action {
             Action::RollingRestart(RestartAction::All { downtime }) => {
                 downtime.unwrap_or_default().saturating_add(BROKER_RESTART_TIME).saturating_mul(set_up.brokers as u32)
             }
@@ -94,7 +101,7 @@ impl Step {
 
     /// A short sentence such as "Isolate broker 2". A rare action appears as it is written.
     pub fn describe(&self) -> String {
-        let action = self.action();
+        let AddressedAction { cluster, action } = self.addressed_action();
         let leaders = self.leaders();
         let node = |id: i32| match leaders.get(PLACEHOLDER.abs_diff(id) as usize) {
             Some(partition) if is_repair(&action) => format!("the former leader of {partition}"),
@@ -107,7 +114,11 @@ impl Step {
             Action::Link(action) => describe_link_action(action, &node),
             other => describe_other_action(other),
         };
-        description.unwrap_or_else(|| text::shorten(&self.text, 120))
+        match (description, cluster) {
+            (Some(description), Some(cluster)) => format!("In {cluster}: {description}"),
+            (Some(description), None) => description,
+            (None, _) => text::shorten(&self.text, 120),
+        }
     }
 }
 
@@ -187,20 +198,21 @@ fn span(time: Duration) -> String {
 
 /// The brokers that faults have hit as leaders, and that no step has repaired yet.
 #[derive(Default)]
-pub struct Leaders(Vec<(String, i32)>);
+pub struct Leaders(Vec<(Side, String, i32)>);
 
 impl Leaders {
     /// The action of a step that is due in this world.
-    pub fn resolve(&mut self, step: &Step, world: &World) -> Result<Action, ExperimentError> {
+    pub fn resolve(&mut self, step: &Step, world: &World) -> Result<AddressedAction, ExperimentError> {
         let action = step.action();
-        let world = world.side(world.recipient(&action).0);
+        let side = world.recipient(&step.addressed_action());
+        let world = world.side(side);
         // The same action slows links down and restores them.
         let may_repair = is_repair(&action) || matches!(action, Action::Link(LinkAction::SetLatency { .. }));
         let mut brokers = Vec::new();
         for name in step.leaders() {
-            let hit = self.0.iter().position(|(partition, _)| partition == name);
+            let hit = self.0.iter().position(|(cluster, partition, _)| *cluster == side && partition == name);
             if let Some(index) = hit.filter(|_| may_repair) {
-                brokers.push(self.0.remove(index).1);
+                brokers.push(self.0.remove(index).2);
                 continue;
             }
             if is_repair(&action) {
@@ -212,7 +224,7 @@ impl Leaders {
             if leader < 0 {
                 return Err(format!("{name} has no leader").into());
             }
-            self.0.push((name.to_owned(), leader));
+            self.0.push((side, name.to_owned(), leader));
             brokers.push(leader);
         }
         Ok(step.with_brokers(brokers.into_iter()).map_err(|error| error.message)?)

@@ -49,7 +49,7 @@ impl Watcher for Received {
 impl Pair {
     /// Each cluster has one broker.
     fn start(lines: &[&str]) -> Self {
-        let set_up = SetUp { brokers: 1, actions: Vec::new() };
+        let set_up = SetUp::empty(1);
         let world = set_up.to_start(CLUSTER_ID, 1, WallTime::from_millis(0)).start(|_, _| {}).unwrap();
         let mut pair = Self(Timeline::new(world, Received::default(), u64::MAX, || 0));
         pair.run(&["add-cluster brokers=1", "create-topic name=orders partitions=2 config.retention.ms=777000", "1"]);
@@ -348,9 +348,39 @@ fn a_comparison_counts_what_a_failover_loses_and_repeats() {
     assert!((1_340..1_360).contains(&near.figure(Measure::Sent)), "{:?}", near.figures);
 }
 
+/// East has three zones, and each cluster a topic `orders`. Only west has `reports`.
+fn comparison_with_steps(steps: &[&str]) -> Comparison {
+    let mut text = "# Variant:\n# Variant: acks=1\n# End: 45s\n".to_owned();
+    text.extend(steps.iter().map(|step| format!("# Step: {step} cluster=west\n")));
+    text += "shore-script 1\nset-rack node=1 rack=a\nset-rack node=2 rack=b\nset-rack node=3 rack=c\nadd-cluster\n\
+        create-topic name=orders\ncreate-topic name=orders replication=3 cluster=west\n\
+        create-topic name=reports cluster=west\nadd-producer topic=orders\n";
+    Comparison::parse(&text).unwrap()
+}
+
+#[test]
+fn a_repair_in_the_second_cluster_means_the_broker_that_the_fault_has_hit() {
+    let comparison =
+        comparison_with_steps(&["20s kill-node node=leader:orders-0", "40s start-node node=leader:orders-0"]);
+    compare::run(&comparison, 0, 1, &mut || {}).unwrap();
+    assert_eq!(comparison.scenario.steps[1].describe(), "In west: Start the former leader of orders-0");
+}
+
+#[test]
+fn a_step_can_name_a_partition_that_only_the_second_cluster_has() {
+    comparison_with_steps(&["20s kill-node node=leader:reports-0"]).check().unwrap();
+    assert!(comparison_with_steps(&["20s kill-node node=leader:reports-1"]).check().is_err());
+}
+
+#[test]
+fn an_outage_in_the_second_cluster_does_not_count_in_the_cost() {
+    let notes = comparison_with_steps(&["20s kill-node node=1"]).notes();
+    assert!(notes.iter().any(|note| note.contains("before the first failure")), "{notes:?}");
+}
+
 /// The scenario that "Compare" makes of a run with these actions. A number is a time in seconds.
 fn scenario_of_run(lines: &[&str]) -> Scenario {
-    let world = SetUp { brokers: 1, actions: Vec::new() }.to_start(CLUSTER_ID, 1, WallTime::from_millis(0));
+    let world = SetUp::empty(1).to_start(CLUSTER_ID, 1, WallTime::from_millis(0));
     let mut timeline = Timeline::new(world.start(|_, _| {}).unwrap(), Observer::default(), u64::MAX, || 0);
     let mut log = RunLog::default();
     for line in ["1", "create-topic name=orders", "1", PRODUCER, CONSUMER].iter().chain(lines) {

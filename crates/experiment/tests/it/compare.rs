@@ -4,6 +4,7 @@ use std::rc::Rc;
 
 use shore_experiment::compare::{Comparison, Measure, Results, completions, run};
 use shore_experiment::scenario::Scenario;
+use shore_experiment::scenario::SetUp;
 use shore_view::examples::EXAMPLES;
 
 const SET_UP: &str = "shore-script 1
@@ -43,6 +44,9 @@ fn a_variant_changes_the_set_up() {
         ("group.protocol=consumer", "protocol=consumer"),
         ("partition.assignment.strategy=org.apache.kafka.clients.consumer.StickyAssignor", "assignors=sticky"),
         ("brokers=5", "# Brokers: 5"),
+        ("retention.ms=1h", "config.retention.ms=3600000"),
+        ("buffer.memory=64 MiB, acks=1", "buffer=67108864"),
+        ("auto.offset.reset=latest", "reset=latest"),
         ("broker.session.timeout.ms=18000", "broker.session.timeout.ms=18000"),
     ] {
         let text = comparison(&format!("# Variant: {variant}")).scenario_of(0).unwrap().to_string();
@@ -249,4 +253,31 @@ fn a_link_has_the_price_and_the_scale() {
     let link = comparison("# Pricing: 0.01 100").to_link_text("Checkout");
     assert_eq!(Comparison::parse(&link).unwrap().pricing.to_text(), "0.01 100");
     assert!(Comparison::parse(&link.replace("0.01 100", "0.01 0")).is_err());
+}
+
+#[test]
+fn a_variant_changes_the_configs_of_kafka_streams() {
+    let text = "# Variant: commit.interval.ms=100\nshore-script 1\nadd-streams-app name=a source=\"builder.stream(\\\"t\\\");\"";
+    let scenario = Comparison::parse(text).unwrap().scenario_of(0).unwrap();
+    assert!(scenario.to_string().contains("config.commit.interval.ms=100"), "{scenario}");
+}
+
+#[test]
+fn a_set_up_has_the_dynamic_configs_of_the_brokers() {
+    let alter = "kafka-configs --bootstrap-server localhost:9092 --alter --entity-type brokers";
+    let script = format!(
+        "shore-script 1\ncreate-topic name=orders\nadd-producer topic=orders size=500\n\
+         type terminal=1 line=\"{alter} --entity-default --add-config message.max.bytes=100\"\n\
+         type terminal=2 line=\"{alter} --entity-name 2 --add-config log.retention.bytes=5000\"\n@5s pause"
+    );
+    let mut start = SetUp::default().to_start(shore_base::Uuid([1; 16]), 1, shore_base::WallTime::from_millis(0));
+    start.script = shore_sim::parse_script(&script).unwrap();
+    let world = start.start(|_, _| {}).unwrap();
+    let set_up = SetUp::of(&world, &shore_view::capture::Observer::for_existing_cluster(&world));
+    let text = format!("# Variant:\n# Variant: message.max.bytes=100000\n# End: 15s\n{}", set_up.script());
+    assert!(text.contains("broker=2 config.log.retention.bytes=5000"), "{text}");
+    let comparison = Comparison::parse(&text).unwrap();
+    let error = run(&comparison, 0, 1, &mut || {}).expect_err("each record is too large").to_string();
+    assert!(error.contains("no record was written"), "{error}");
+    run(&comparison, 1, 1, &mut || {}).expect("the variant overrides the dynamic config");
 }

@@ -13,7 +13,7 @@ use shore_ledger::WithLedger;
 
 pub use self::format::{RecordingError, encode_inputs};
 use crate::timeline::{Input, Position, Timeline, Watcher};
-use shore_sim::{Action, Disk, DiskModel, Event, ScriptLine, SecondClusterOptions, StartError, World};
+use shore_sim::{AddressedAction, Disk, DiskModel, Event, ScriptLine, SecondClusterOptions, StartError, World};
 
 /// Increases whenever the same inputs give a different run. A test with the hash of a fixed run enforces that.
 pub const VERSION: u32 = 9;
@@ -53,7 +53,7 @@ impl InitialState {
         world.set_wall(self.wall);
         for node in &self.nodes {
             let mut node = node.clone();
-            shore_sim::configure_node(&mut node, self.script.iter().map(|line| &line.action));
+            shore_sim::configure_node(&mut node, self.script.iter().filter_map(ScriptLine::local_action));
             world.boot(node, empty_disk(self.disk_capacity));
         }
         world.start(&self.script, on_events)?;
@@ -76,7 +76,7 @@ impl Recording {
     /// Records a run in which each action has followed everything else that was due at its time. It opens at `shown`.
     pub fn of_actions(
         initial_state: InitialState,
-        actions: Vec<(Instant, Action)>,
+        actions: Vec<(Instant, AddressedAction)>,
         end: Instant,
         shown: Instant,
     ) -> Self {

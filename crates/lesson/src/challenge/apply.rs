@@ -75,7 +75,7 @@ impl Script {
     fn add(&mut self, actions: impl IntoIterator<Item = Action>, wait: Duration) {
         let at = self.at;
         for action in actions {
-            self.lines.push(ScriptLine { at, action });
+            self.lines.push(ScriptLine::new(at, action));
             self.at = at + wait;
         }
     }
@@ -118,10 +118,8 @@ fn action_for(Change { setting, from, to }: Change) -> Option<Action> {
             None => AdminAction::ConfigureGroup { group, config: BTreeMap::new(), reset: vec![name] },
         }),
         Setting::BrokerConfig { broker, name } => {
-            let entity =
-                if broker.is_empty() { "--entity-default".to_owned() } else { format!("--entity-name {broker}") };
-            let config = quote(&format!("{name}=[{}]", to?));
-            command("kafka-configs", &format!("--alter --entity-type brokers {entity} --add-config {config}"))
+            let config = [(name, to?)].into();
+            Action::Admin(AdminAction::ConfigureBrokers { broker: broker.parse().ok(), config, reset: Vec::new() })
         }
         Setting::DeletedOffsets { group } => {
             command("kafka-consumer-groups", &format!("--delete --group {}", quote(&group)))

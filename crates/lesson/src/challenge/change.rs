@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use shore_base::{Collect, SmallMap};
 use shore_sim::Action;
+use shore_sim::settings::{Origin, SETTINGS};
 use shore_wire::security::acl::{Acl, PatternType, Permission};
 
 /// A setting whose value differs from the start state.
@@ -211,32 +212,8 @@ pub(crate) fn client_differences(from: &str, to: &str) -> Vec<Difference> {
 
 /// Kafka's name for a field of a client's action, where it has one.
 fn config_name(field: &str) -> &str {
-    match field {
-        "assignors" => "partition.assignment.strategy",
-        "batch" => "batch.size",
-        "buffer" => "buffer.memory",
-        "compression" => "compression.type",
-        "delivery-timeout" => "delivery.timeout.ms",
-        "fetch-max-wait" => "fetch.max.wait.ms",
-        "fetch-min-bytes" => "fetch.min.bytes",
-        "group" => "group.id",
-        "idempotence" => "enable.idempotence",
-        "in-flight" => "max.in.flight.requests.per.connection",
-        "instance" => "group.instance.id",
-        "isolation" => "isolation.level",
-        "linger" => "linger.ms",
-        "max-block" => "max.block.ms",
-        "max-poll-interval" => "max.poll.interval.ms",
-        "max-poll-records" => "max.poll.records",
-        "rack-aware" => "client.rack",
-        "protocol" => "group.protocol",
-        "request-timeout" => "request.timeout.ms",
-        "reset" => "auto.offset.reset",
-        "session-timeout" => "session.timeout.ms",
-        "transaction-timeout" => "transaction.timeout.ms",
-        "transactional-id" => "transactional.id",
-        other => other.trim_start_matches("config."),
-    }
+    let config = SETTINGS.iter().find(|setting| setting.field == field && setting.origin != Origin::Application);
+    config.map_or(field.trim_start_matches("config."), |setting| setting.name)
 }
 
 impl Difference {

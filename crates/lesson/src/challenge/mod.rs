@@ -205,7 +205,7 @@ fn read_actions(section: &Section, actions: &[&Directive]) -> Result<Vec<ScriptL
 }
 
 pub(crate) fn without_pause(section: &Section, script: Vec<ScriptLine>) -> Result<Vec<ScriptLine>, LessonError> {
-    if script.iter().any(|line| line.action == Action::Clock(ClockAction::Pause)) {
+    if script.iter().any(|line| line.addressed.action == Action::Clock(ClockAction::Pause)) {
         return Err(section.error("only a lesson can pause the clock; to let time pass, write \"@10s resume\""));
     }
     Ok(script)

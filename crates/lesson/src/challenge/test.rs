@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use shore_base::{Duration, Instant, Random};
 use shore_history::recording::Recording;
 use shore_ledger::MAX_DETAILED;
-use shore_sim::{Action, ClientSpec, World};
+use shore_sim::{Action, AddressedAction, ClientSpec, World};
 
 use super::fault::Effect;
 use super::{Challenge, ChallengeError, Change, Observation, Prepared, ProgramException, ProgramLine};
@@ -78,7 +78,7 @@ impl<'a> Test<'a> {
             }
         })?;
         history.forget_actions();
-        history.reference = challenge.reference.iter().find_map(|line| match &line.action {
+        history.reference = challenge.reference.iter().find_map(|line| match line.local_action()? {
             Action::Restart(ClientSpec::Streams(spec)) => Some(Rc::new(spec.clone())),
             _ => None,
         });
@@ -138,7 +138,7 @@ struct Run<'a> {
     world: World,
     history: History,
     pending_observations: Vec<Observation>,
-    actions: Vec<(Instant, Action)>,
+    actions: Vec<(Instant, AddressedAction)>,
     report: RunReport,
 }
 
@@ -159,7 +159,7 @@ impl Run<'_> {
                 self.report.steps.push(RunStep { at_micros: now.as_micros(), kind: StepKind::Fault, text })
             }
             Effect::Act(action) => {
-                self.actions.push((now, *action.clone()));
+                self.actions.push((now, (*action.clone()).into()));
                 let result = self.world.act(*action);
                 // A run must not pass without its fault. If the run has already failed, ignore a refused fault.
                 if self.report.broken_count() == 0 {

@@ -13,8 +13,8 @@ use shore_history::recording::InitialState;
 use shore_history::timeline::{Input, Timeline, Watcher};
 use shore_sim::snapshot::ActorState;
 use shore_sim::{
-    Acks, Action, ActorEvent, ClientAction, ClientSpec, ConnectAction, ConsumerSpec, Event, EventKind, NodeAction,
-    ProducerSpec, RestartAction, ScriptLine, World, configure_node,
+    Acks, Action, ActorEvent, AddressedAction, ClientAction, ClientSpec, ConnectAction, ConsumerSpec, Event, EventKind,
+    NodeAction, ProducerSpec, RestartAction, ScriptLine, World, configure_node,
 };
 use shore_streams::topology::is_internal_topic;
 use shore_tools::shell::LineKind;
@@ -82,7 +82,7 @@ impl Challenge {
     ) -> Result<Prepared, ChallengeError> {
         let mut initial_state = self.text.header.empty_initial_state(SEED, FIXED_WALL_TIME);
         for node in &mut initial_state.nodes {
-            configure_node(node, self.start.iter().map(|line| &line.action));
+            configure_node(node, self.start.iter().filter_map(ScriptLine::local_action));
         }
         let mut world = initial_state.start(&mut on_events).map_err(String::from)?;
         let ready_at = world.now();
@@ -125,11 +125,12 @@ impl Challenge {
         let Prepared { world, workbench, .. } = self.prepare(&[], |_, _| {})?;
         let begin = world.now();
         let mut timeline = Timeline::new(world, workbench, u64::MAX, || 0);
-        for ScriptLine { at, action } in actions {
+        for ScriptLine { at, addressed } in actions {
+            let action = &addressed.action;
             let fail = |reason: String| format!("{action}: {reason}");
             timeline.advance(timeline.world().now().max(begin + *at));
             timeline.watcher().permit(action).map_err(|error| fail(error.0))?;
-            timeline.input(Input::Act(action.clone())).map_err(|error| fail(error.0))?;
+            timeline.input(Input::Act(addressed.clone())).map_err(|error| fail(error.0))?;
             for event in timeline.advance(timeline.world().now() + ACTION_TIME) {
                 if let EventKind::Actor { event: ActorEvent::Done { result, .. }, .. } = event.kind {
                     result.map_err(fail)?;
@@ -192,7 +193,7 @@ impl Workbench {
             Action::Node(_, NodeAction::SetRack { .. }) | Action::RollingRestart(RestartAction::AssignRacks { .. }) => {
                 Err("the brokers of a challenge stay in their racks; move replicas instead".into())
             }
-            Action::Cluster(_) | Action::InCluster(..) => Err("a challenge has only one cluster".into()),
+            Action::Cluster(_) => Err("a challenge has only one cluster".into()),
             Action::Zone(action) if !action.is_fault_or_repair() => {
                 Err("the zones of a challenge stay as they are; move replicas instead".into())
             }
@@ -308,7 +309,7 @@ impl Workbench {
 
 impl Watcher for Workbench {
     fn prepare(&mut self, world: &World, input: &Input) {
-        let Input::Act(Action::Client(name, action)) = input else { return };
+        let Input::Act(AddressedAction { action: Action::Client(name, action), .. }) = input else { return };
         let client = Setting::Client { name: name.clone() };
         match action {
             // A crash is a fault, so the client stays in the set-up.

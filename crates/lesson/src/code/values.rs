@@ -4,9 +4,9 @@
 //! lesson is about it. Other names, which have no dot, describe the application around the client.
 
 use shore_base::Duration;
+use shore_sim::settings::ConfigValue;
 use shore_sim::{
-    Assignor, ClientSpec, CommitTime, ConsumerSpec, GroupProtocol, Login, ProcessorSpec, ProducerSpec, TransactionSpec,
-    Value,
+    Assignor, ClientSpec, CommitTime, ConsumerSpec, GroupProtocol, Login, ProcessorSpec, ProducerSpec, Value,
 };
 use shore_wire::security::SecurityProtocol;
 use shore_wire::security::sasl::Mechanism;
@@ -17,8 +17,6 @@ const SENDING_SECONDS: u64 = 600;
 const IDLE_RECORDS: u64 = 10;
 /// With a shorter session, the default of three seconds between heartbeats is too long.
 const SHORT_SESSION: Duration = Duration::from_secs(6);
-/// The settings of a consumer do not name its zone. See [`Values::set_zone`].
-const PLACEHOLDER_ZONE: &str = "my-zone";
 
 /// The values that fill a template.
 #[derive(Clone, Debug, PartialEq)]
@@ -58,6 +56,9 @@ impl Values {
             ClientSpec::Processor(spec) => (Self::of_processor(spec), &spec.login),
             _ => return None,
         };
+        for ConfigValue { name, value, is_stated } in client.configs() {
+            values.push(name, escape(&value), is_stated);
+        }
         values.add_connection(client.name(), login, endpoint(login.listener.as_deref()));
         Some(values)
     }
@@ -95,23 +96,11 @@ impl Values {
     }
 
     fn of_producer(spec: &ProducerSpec) -> Self {
-        let default = ProducerSpec::new("", "");
         let mut values = Self { kind: "producer", entries: Vec::new() };
         values.add_string("topic", &spec.topic);
-        values.add("acks", spec.acks.text());
-        values.add("enable.idempotence", spec.is_idempotent().to_string());
-        values.add_config("compression.type", spec.compression.text(), default.compression.text());
         values.add("capitalized-codec", capitalize(spec.compression.name()));
-        values.add_time("linger.ms", spec.linger, default.linger);
-        values.add_time("request.timeout.ms", spec.request_timeout, default.request_timeout);
-        values.add_time("delivery.timeout.ms", spec.delivery_timeout, default.delivery_timeout);
-        values.add_time("max.block.ms", spec.max_block, default.max_block);
-        values.add_number("batch.size", spec.batch_bytes, default.batch_bytes);
-        values.add_number("retries", spec.retries, default.retries);
-        values.add_number("max.in.flight.requests.per.connection", spec.max_in_flight, default.max_in_flight);
-        values.add_config("buffer.memory", spec.buffer_bytes.to_string(), default.buffer_bytes.to_string());
         values.add("buffer-kib", spec.buffer_bytes.div_ceil(1024).to_string());
-        values.add_number("keys", spec.keys, 0);
+        values.push("keys", spec.keys.min(i32::MAX as u32).to_string(), spec.keys > 0);
         if let Some(format) = spec.format {
             values.add("format", capitalize(&shore_sim::FormatName(format).text()));
         }
@@ -123,58 +112,48 @@ impl Values {
         values.add("count", spec.limit.unwrap_or(count).min(i32::MAX as u64).to_string());
         values.add_period(["pause-ms", "pause-seconds"], Duration::from_millis(pause_millis));
         if let Some(transactions) = &spec.transactions {
-            values.add_transactions(transactions);
+            values.add("transaction-records", transactions.records.to_string());
         }
         values
     }
 
     fn of_consumer(spec: &ConsumerSpec) -> Self {
-        let default = ConsumerSpec::new("", "", "");
         let mut values = Self { kind: "consumer", entries: Vec::new() };
-        values.add_group(&spec.group, &spec.topics, spec.processing_time(1));
+        values.add_subscription(&spec.topics, spec.processing_time(1));
         values.add("on-error", spec.on_error.text());
         values.add_optional("fails-on", spec.fails_on.as_deref().filter(|text| !text.is_empty()));
         values.add_flag("format", spec.schema.is_some());
         values.add_flag("share", spec.protocol == GroupProtocol::Share);
         values.add_flag("renew", spec.renews);
         values.add_commits(spec);
-        values.add("auto.offset.reset", spec.reset.text());
-        values.push("max.poll.records", spec.records_per_poll().to_string(), spec.max_poll_records.is_some());
-        values.add_time("fetch.max.wait.ms", spec.fetch_max_wait, default.fetch_max_wait);
+        // Without the config, the size of a poll depends on the pace.
+        if spec.max_poll_records.is_none() || !spec.has_field("max-poll-records") {
+            values.push("max.poll.records", spec.records_per_poll().to_string(), false);
+        }
+        // A library without share consumers gets a consumer group.
         if spec.protocol == GroupProtocol::Share {
+            values.add("auto.offset.reset", spec.reset.text());
+        }
+        if spec.protocol != GroupProtocol::Classic {
             return values;
         }
 
-        values.add_config("group.protocol", spec.protocol.to_string(), default.protocol.to_string());
-        values.add_config("isolation.level", spec.isolation.text(), default.isolation.text());
-        values.add_optional("group.instance.id", spec.instance_id.as_deref());
-        values.add_optional("client.rack", spec.is_rack_aware.then_some(PLACEHOLDER_ZONE));
-        values.add_number("fetch.min.bytes", spec.fetch_min_bytes, default.fetch_min_bytes);
-        values.add_time("max.poll.interval.ms", spec.max_poll_interval, default.max_poll_interval);
-        if spec.protocol == GroupProtocol::Consumer {
-            values.add_optional("group.remote.assignor", spec.remote_assignor.as_deref());
-            return values;
-        }
-
-        values.add_session(spec.session_timeout);
+        values.add_heartbeats(spec.session_timeout);
         values.add_flag("session-exceeds-poll-interval", spec.session_timeout > spec.max_poll_interval);
-        let classes =
-            |spec: &ConsumerSpec| spec.assignors.iter().map(|it| java_class(*it)).collect::<Vec<_>>().join(",");
-        values.add_config("partition.assignment.strategy", classes(spec), classes(&default));
         // A group uses the first assignor that all members have. Only Java can mix eager and cooperative ones.
         let preferred = spec.assignors.first().copied().unwrap_or(Assignor::Range);
         values.add("assignor", preferred.name().to_owned());
-        values.add("capitalized-assignor", class_prefix(preferred).to_owned());
+        values.add("capitalized-assignor", format!("{preferred:?}"));
         values
     }
 
     fn of_processor(spec: &ProcessorSpec) -> Self {
         let mut values = Self { kind: "processor", entries: Vec::new() };
         let work = Duration::from_micros(1_000_000_u64.checked_div(spec.records_per_second).unwrap_or(0));
-        values.add_group(&spec.group, std::slice::from_ref(&spec.from), work);
+        values.add_subscription(std::slice::from_ref(&spec.from), work);
         values.add_string("topic", &spec.to);
-        values.add_session(spec.session_timeout);
-        values.add_transactions(&spec.transactions);
+        values.add_heartbeats(spec.session_timeout);
+        values.add("transaction-records", spec.transactions.records.to_string());
         values
     }
 
@@ -186,10 +165,7 @@ impl Values {
                 self.add_period(["commit-ms", "commit-seconds"], interval);
                 "interval"
             }
-            (None, None, Some(interval)) => {
-                self.add_time("auto.commit.interval.ms", interval, Duration::from_secs(5));
-                "auto"
-            }
+            (None, None, Some(_)) => "auto",
             (None, None, None) => "never",
         };
         self.add("commit", strategy.to_owned());
@@ -197,24 +173,16 @@ impl Values {
         self.add_flag("revoke", spec.commits_on_revoke && matches!(strategy, "interval" | "never"));
     }
 
-    fn add_group(&mut self, group: &str, topics: &[String], work: Duration) {
-        self.add_string("group.id", group);
+    fn add_subscription(&mut self, topics: &[String], work: Duration) {
         self.add("topics", topics.iter().map(|topic| format!("\"{}\"", escape(topic))).collect::<Vec<_>>().join(", "));
         self.add_flag("pace", work.as_millis() > 0);
         self.add_period(["work-ms", "work-seconds"], work);
     }
 
-    fn add_session(&mut self, timeout: Duration) {
-        self.add_time("session.timeout.ms", timeout, Duration::from_secs(45));
+    fn add_heartbeats(&mut self, timeout: Duration) {
         if timeout < SHORT_SESSION {
             self.add("heartbeat.interval.ms", (timeout.as_millis() / 3).to_string());
         }
-    }
-
-    fn add_transactions(&mut self, spec: &TransactionSpec) {
-        self.add_string("transactional.id", &spec.id);
-        self.add_time("transaction.timeout.ms", spec.timeout, TransactionSpec::new("").timeout);
-        self.add("transaction-records", spec.records.to_string());
     }
 
     fn add_connection(&mut self, name: &str, login: &Login, endpoint: Endpoint) {
@@ -246,15 +214,6 @@ impl Values {
         let seconds = format!("{}.{:03}", millis / 1_000, millis % 1_000);
         self.add(in_millis, millis.to_string());
         self.add(in_seconds, seconds.trim_end_matches('0').trim_end_matches('.').to_owned());
-    }
-
-    fn add_time(&mut self, name: &'static str, time: Duration, default: Duration) {
-        self.push(name, time.as_millis().to_string(), time != default);
-    }
-
-    /// The libraries have signed numbers.
-    fn add_number(&mut self, name: &'static str, number: u32, default: u32) {
-        self.push(name, number.min(i32::MAX as u32).to_string(), number != default);
     }
 
     fn add_config(&mut self, name: &'static str, text: String, default: String) {
@@ -298,17 +257,4 @@ pub(super) fn capitalize(word: &str) -> String {
         first.make_ascii_uppercase();
     }
     capitalized
-}
-
-fn java_class(assignor: Assignor) -> String {
-    format!("org.apache.kafka.clients.consumer.{}Assignor", class_prefix(assignor))
-}
-
-fn class_prefix(assignor: Assignor) -> &'static str {
-    match assignor {
-        Assignor::Range => "Range",
-        Assignor::RoundRobin => "RoundRobin",
-        Assignor::Sticky => "Sticky",
-        Assignor::CooperativeSticky => "CooperativeSticky",
-    }
 }

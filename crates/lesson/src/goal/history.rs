@@ -6,7 +6,9 @@ use std::rc::Rc;
 use bytes::Bytes;
 use shore_base::{ConnId, Duration, SmallMap};
 use shore_broker::event::Event as NodeEvent;
-use shore_sim::{Action, ActorEvent, ActorId, ClientAction, Event, EventKind, StreamsSpec, TerminalAction};
+use shore_sim::{
+    Action, ActorEvent, ActorId, AddressedAction, ClientAction, Event, EventKind, StreamsSpec, TerminalAction,
+};
 use shore_wire::api::ApiKey;
 use shore_wire::frame::{decode_request_head, decode_response, response_correlation_id};
 use shore_wire::messages::ProduceResponse;
@@ -51,6 +53,9 @@ impl History {
     pub fn observe(&mut self, event: &Event) {
         match &event.kind {
             EventKind::Acted(action) if let Some(action) = action.downcast_ref() => self.on_action(action),
+            EventKind::Acted(action) if let Some(AddressedAction { action, .. }) = action.downcast_ref() => {
+                self.count_action(action)
+            }
             EventKind::NodeStarted { node } => *self.starts.entry(node.0).or_default() += 1,
             EventKind::ProgramConsumerAdded { name, group } => self.add_member(name, group),
             EventKind::ActorAdded { actor, name } => {
@@ -100,9 +105,13 @@ impl History {
         self.produce_errors.clear();
     }
 
-    fn on_action(&mut self, action: &Action) {
+    fn count_action(&mut self, action: &Action) {
         let verb = action.to_string().split(' ').next().unwrap_or_default().to_owned();
         *self.actions.entry(verb).or_default() += 1;
+    }
+
+    fn on_action(&mut self, action: &Action) {
+        self.count_action(action);
         match action {
             Action::Add(spec) | Action::Restart(spec) if let Some(group) = spec.group() => {
                 self.add_member(spec.name(), group)

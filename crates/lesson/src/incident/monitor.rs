@@ -107,7 +107,7 @@ impl Incident {
 
         let fault_at = world.now() + Duration::from_secs(10 + Random::stream(seed, "fault").below(10));
         let arrival = fault_at + RESPONSE_TIME;
-        let actions = self.cause().fault.iter().map(|line| (fault_at + line.at, line.action.clone())).collect();
+        let actions = self.cause().fault.iter().map(|line| (fault_at + line.at, line.addressed.clone())).collect();
         let fault =
             RunStep { at_micros: fault_at.as_micros(), kind: StepKind::Fault, text: self.text.diagnosis.clone() };
         let report = IncidentReport {
@@ -135,7 +135,7 @@ impl Incident {
     }
 
     pub(super) fn start_clients(&self) -> impl Iterator<Item = ClientSpec> {
-        self.start.iter().filter_map(|line| match &line.action {
+        self.start.iter().filter_map(|line| match line.local_action()? {
             Action::Add(client) => Some(client.clone()),
             _ => None,
         })
@@ -162,7 +162,7 @@ impl Monitor {
             Action::Client(_, ClientAction::SetRate { .. } | ClientAction::SetPace { .. }) => {
                 Err("an operator cannot change how many records an application sends or handles".into())
             }
-            Action::Cluster(_) | Action::InCluster(..) => Err("an incident has only one cluster".into()),
+            Action::Cluster(_) => Err("an incident has only one cluster".into()),
             Action::Group(_) => Err("in an incident, change each consumer by itself".into()),
             Action::Add(new) | Action::Restart(new) => self.permit_client(new).map_err(NotPermitted),
             _ => Ok(()),

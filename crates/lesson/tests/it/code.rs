@@ -73,7 +73,8 @@ fn each_mark_of_a_lesson_has_a_line_and_a_note_in_each_library() {
         let lesson = Lesson::parse(&entry.file).map_err(|error| error.to_string())?;
         let solutions = lesson.text.steps.iter().flat_map(|step| &step.tasks).flat_map(|task| &task.solution);
         let solutions = solutions.filter_map(|action| action.parse().ok());
-        let actions: Vec<Action> = lesson.start.iter().map(|line| line.action.clone()).chain(solutions).collect();
+        let actions: Vec<Action> =
+            lesson.start.iter().map(|line| line.addressed.action.clone()).chain(solutions).collect();
         for name in &focus.clients {
             let mut values = newest_client(&actions, name).ok_or(format!("it has no client or group {name}"))?;
             for mark in &focus.marks {

@@ -58,8 +58,8 @@ fn check_incident(incident: &Rc<Incident>) -> Result<(), String> {
 fn a_forbidden_change_cannot_be_undone_once_the_alerts_are_quiet() {
     let incident = (0..).map(incident).find(|it| it.cause().name == "A broker has a slow network").unwrap();
     let lower_acks = incident.cause().wrong_repair[0].clone();
-    let action = lower_acks.action.to_string().replace("acks=1", "acks=all").parse().unwrap();
-    let restore_acks = ScriptLine { at: Duration::from_secs(60), action };
+    let addressed = lower_acks.addressed.to_string().replace("acks=1", "acks=all").parse().unwrap();
+    let restore_acks = ScriptLine { at: Duration::from_secs(60), addressed };
     let timeline = attempt(&arrive(&incident), &[lower_acks, restore_acks]).unwrap();
     assert!(!timeline.watcher().report().is_resolved);
 }
@@ -71,7 +71,7 @@ fn a_console_consumer_does_not_do_the_work_of_its_group() {
         "stop actor=billing-1",
         r#"type line="kafka-console-consumer --bootstrap-server localhost:9092 --topic orders --group billing""#,
     ];
-    let script = actions.map(|action| ScriptLine { at: Duration::ZERO, action: action.parse().unwrap() });
+    let script = actions.map(|action| ScriptLine { at: Duration::ZERO, addressed: action.parse().unwrap() });
     let timeline = attempt(&arrive(&incident), &script).unwrap();
     assert!(timeline.world().shell().lines().count() > 100);
     assert!(!timeline.watcher().report().is_resolved);
@@ -140,9 +140,9 @@ fn arrive(incident: &Rc<Incident>) -> Timeline<Monitor> {
 fn attempt(arrived: &Timeline<Monitor>, actions: &[ScriptLine]) -> Result<Timeline<Monitor>, String> {
     let mut timeline = Timeline::new(arrived.world().clone(), arrived.watcher().clone(), u64::MAX, || 0);
     let begin = timeline.world().now();
-    for ScriptLine { at, action } in actions {
+    for ScriptLine { at, addressed: action } in actions {
         timeline.advance(begin + *at);
-        timeline.watcher().permit(action)?;
+        timeline.watcher().permit(&action.action)?;
         timeline.input(Input::Act(action.clone()))?;
     }
     while timeline.world().now() < begin + REPAIR_TIME && !timeline.watcher().report().is_resolved {

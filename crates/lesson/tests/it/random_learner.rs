@@ -12,7 +12,7 @@ use shore_base::{Duration, Random};
 use shore_history::timeline::{CHECK_INTERVAL, Input, Timeline};
 use shore_lesson::{Control, Entry, Lesson, Progress, TaskText};
 use shore_sim::snapshot::{ActorState, NodeState};
-use shore_sim::{Action, ClientSpec};
+use shore_sim::{Action, AddressedAction, ClientSpec};
 
 use crate::course::check_all;
 use crate::player::start;
@@ -124,15 +124,15 @@ impl<'a> Learner<'a> {
 
     /// The page shows an error for an action that is refused, so that is no defect.
     fn act(&mut self, line: &str) {
-        let mut action: Action = line.parse().expect(line);
+        let mut addressed: AddressedAction = line.parse().expect(line);
         // A dialog replaces a name that is taken.
-        if let Action::Add(client @ (ClientSpec::Consumer(_) | ClientSpec::Processor(_))) = &mut action
+        if let Action::Add(client @ (ClientSpec::Consumer(_) | ClientSpec::Processor(_))) = &mut addressed.action
             && self.lesson.text.header.samples.is_empty()
             && self.timeline.world().snapshot().actors.iter().any(|actor| actor.name == client.name())
         {
             client.set_name(String::new());
         }
-        if self.timeline.input(Input::Act(action)).is_ok() {
+        if self.timeline.input(Input::Act(addressed)).is_ok() {
             self.unused_actions.push(line.to_owned());
         }
     }

@@ -16,8 +16,8 @@ use shore_view::message::{Delta, Details, ErrorText, FromCluster, Query, Streams
 
 pub use self::challenge::{ChallengeUpdate, Solution, TestUpdate};
 pub use self::project::{
-    CompareUpdate, EditorEntries, NewProject, Origin, ProjectCommand, ProjectUpdate, RunChoice, SavedComparison,
-    SavedResults,
+    CompareUpdate, EditorEntries, NewProject, Origin, ProjectCommand, ProjectDetails, ProjectUpdate, RunChoice,
+    RunScenario, SavedComparison, SavedResults,
 };
 
 /// The name of the first project's database. Those of the other projects begin with it.
@@ -49,6 +49,8 @@ pub enum ToWorker {
     CloseRun,
     /// The response is [`FromWorker::CommandResult`].
     Command { id: u32, command: Command },
+    /// [`Command::Act`], with the text form of its action.
+    Act { id: u32, action: Rc<str> },
     /// The response is [`FromWorker::Details`], or `Exported` for a metrics file.
     Query { id: u32, query: Query },
     /// The browser's storage limits for this site, as in [`Storage`](shore_view::message::Storage).
@@ -63,7 +65,7 @@ impl ToWorker {
             Self::ShowInternal(shown) => ToBroker::ShowInternal(shown),
             Self::ShowNodeRequests(shown) => ToBroker::ShowNodeRequests(shown),
             Self::Query { id, query } => ToBroker::Query { id, query },
-            Self::Command { id, command: Command::Act(action) } => ToBroker::Act { id, action },
+            Self::Act { id, action } => ToBroker::Act { id, action },
             Self::Command { id, command: Command::Dismiss(finding) } => ToBroker::Dismiss { id, finding },
             _ => return None,
         })
@@ -118,6 +120,10 @@ pub enum FromWorker {
     Incident(Rc<IncidentText>),
     IncidentReport(Rc<IncidentReport>),
     Project(ProjectUpdate),
+    ProjectDetails {
+        id: u32,
+        details: ProjectDetails,
+    },
     Compare(CompareUpdate),
     /// The result of a command, as text for the visitor. The `id` 0 marks a notice that no command has caused.
     CommandResult {
@@ -184,10 +190,8 @@ pub enum StartError {
 }
 
 /// A command from a button or a dialog.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
-    /// Executes an action, given in its text form ([`Action`]).
-    Act(Rc<str>),
     /// Acts on the Kafka Streams application with this id.
     Streams(Rc<str>, StreamsCommand),
     /// While the clock is paused: runs to the next visible event.
@@ -217,11 +221,29 @@ pub enum Command {
     Project(ProjectCommand),
     /// Hides the finding with this id until the broker restarts.
     Dismiss(u32),
+    /// Executes an action in the cluster that is shown. It is sent as [`ToWorker::Act`]. A skipped variant must be the
+    /// last one, or the indexes of the others would differ between the two sides.
+    #[serde(skip)]
+    Act(Rc<Action>),
+}
+
+impl Command {
+    /// The message that sends this command.
+    pub fn into_message(self, id: u32) -> ToWorker {
+        match self {
+            Self::Act(action) => ToWorker::Act { id, action: action.to_string().into() },
+            command => ToWorker::Command { id, command },
+        }
+    }
+
+    pub fn action(&self) -> Option<&Action> {
+        if let Self::Act(action) = self { Some(action) } else { None }
+    }
 }
 
 impl From<Action> for Command {
     fn from(action: Action) -> Self {
-        Self::Act(action.to_string().into())
+        Self::Act(Rc::new(action))
     }
 }
 
@@ -239,7 +261,7 @@ mod tests {
 
     #[test]
     fn messages_round_trip() {
-        let message = ToWorker::Command { id: 7, command: Command::Act("pause".into()) };
+        let message = Command::from(Action::Clock(shore_sim::ClockAction::Pause)).into_message(7);
         assert_eq!(decode(&encode(&message)), Some(message));
         assert_eq!(decode::<FromWorker>(&[0xff, 1, 2]), None);
     }

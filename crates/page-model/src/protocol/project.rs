@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use shore_experiment::compare::{Results, RunResult};
 use shore_experiment::project::RunSummary;
 
-/// The entries of a project in the page's local storage, by their keys within the project.
+/// The programs of a project and the configs of its applications, by their keys in `www/projects.js`.
 pub type EditorEntries = Vec<(String, String)>;
 
 /// A command about the project as a whole. The first two also work without a running cluster.
@@ -18,11 +18,11 @@ pub enum ProjectCommand {
     SaveFile { name: String, editor: EditorEntries },
     /// Puts another run on the stage. If the current one could not be opened again, that happens in a new project.
     Begin(RunChoice),
-    /// The response is [`ProjectUpdate::Runs`].
+    /// The response is [`ProjectDetails::Runs`].
     ListRuns,
     /// The response is that of a query for [`Share`](shore_view::message::Share).
     ShareRun(u32),
-    /// The response is [`ProjectUpdate::Scenario`], for this run or else the current one.
+    /// The response is [`ProjectDetails::Scenario`], for this run or else the current one.
     ReadScenario(Option<u32>),
     /// Stores an encoded [`SavedComparison`].
     KeepComparison(Vec<u8>),
@@ -55,16 +55,24 @@ pub enum RunChoice {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum ProjectUpdate {
     Created(NewProject),
-    /// Newest first.
-    Runs(Rc<[RunSummary]>),
-    /// Two texts of a [`Scenario`](shore_experiment::scenario::Scenario): the stage without steps, and the run.
-    Scenario {
-        stage: Rc<str>,
-        run: Rc<str>,
-        number: Option<u32>,
-    },
     /// What the project has stored. It follows [`FromWorker::Opened`](super::FromWorker::Opened).
     Comparison(SavedComparison),
+}
+
+/// The response to a [`ProjectCommand`] that reads something.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum ProjectDetails {
+    /// Newest first.
+    Runs(Rc<[RunSummary]>),
+    Scenario(RunScenario),
+}
+
+/// Two texts of a [`Scenario`](shore_experiment::scenario::Scenario).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RunScenario {
+    /// It has no steps.
+    pub stage: Rc<str>,
+    pub run: Rc<str>,
 }
 
 /// A store that the worker has written. It becomes a project when the page adds it to its list.

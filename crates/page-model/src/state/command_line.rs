@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use shore_base::Random;
 use shore_client::GroupProtocol;
+use shore_sim::settings::ConfigValue;
 use shore_sim::{
     Action, AdminAction, ClientSpec, ConnectAction, ConsumerSpec, ProducerSpec, RecordSpec, SecurityAction,
 };
@@ -25,8 +26,8 @@ pub fn equivalent(action: &Action) -> Option<String> {
         Action::Add(client) | Action::Restart(client) => match client {
             // The tool would need a file with the client's security configs.
             _ if client.login().is_some_and(|login| *login != shore_sim::Login::default()) => None,
-            ClientSpec::Producer(producer) if producer.format.is_none() => Some(produce(producer)),
-            ClientSpec::Consumer(consumer) if consumer.schema.is_none() => Some(consume(consumer)),
+            ClientSpec::Producer(producer) if producer.format.is_none() => Some(produce(producer).configs(client).0),
+            ClientSpec::Consumer(consumer) if consumer.schema.is_none() => Some(consume(consumer).configs(client).0),
             _ => None,
         },
         _ => None,
@@ -104,7 +105,9 @@ fn admin(action: &AdminAction) -> Option<String> {
             let command = Tool::new("consumer-groups").flag("reset-offsets").option("group", group);
             command.option("topic", format!("{topic}:{partition}")).option("to-offset", offset).flag("execute").0
         }
-        AdminAction::ElectLeader { .. } | AdminAction::SpreadPartitions => return None,
+        AdminAction::ConfigureBrokers { .. } | AdminAction::ElectLeader { .. } | AdminAction::SpreadPartitions => {
+            return None;
+        }
     })
 }
 
@@ -141,22 +144,12 @@ fn send(record: &RecordSpec) -> String {
     format!("echo {} | {}", quote(&(line + record.value.as_deref().unwrap_or("NULL"))), command.0)
 }
 
-fn produce(producer: &ProducerSpec) -> String {
-    let command = Tool::new("producer-perf-test")
+fn produce(producer: &ProducerSpec) -> Tool {
+    Tool::new("producer-perf-test")
         .option("topic", &producer.topic)
         .option("num-records", producer.limit.unwrap_or(1_000))
         .option("record-size", value_size(producer))
         .option("throughput", producer.rate.in_1000_seconds() as f64 / 1_000.0)
-        .property("acks", producer.acks.code())
-        .property("enable.idempotence", producer.is_idempotent())
-        .property("linger.ms", producer.linger.as_millis());
-    let defaults = delivery_settings(&ProducerSpec::new("", ""));
-    let changed = delivery_settings(producer).into_iter().filter(|setting| !defaults.contains(setting));
-    let command = changed.fold(command, |command, (name, value)| command.property(name, value));
-    match &producer.transactions {
-        Some(transactions) => command.option("transactional-id", &transactions.id).0,
-        None => command.0,
-    }
 }
 
 /// The tool sends values of one size. Generated values vary a little, so one of them stands for all.
@@ -169,42 +162,16 @@ fn value_size(producer: &ProducerSpec) -> usize {
     value.len()
 }
 
-fn delivery_settings(producer: &ProducerSpec) -> [(&'static str, u128); 4] {
-    [
-        ("request.timeout.ms", producer.request_timeout.as_millis()),
-        ("delivery.timeout.ms", producer.delivery_timeout.as_millis()),
-        ("retries", producer.retries.into()),
-        ("max.in.flight.requests.per.connection", producer.max_in_flight.into()),
-    ]
-}
-
-fn consume(consumer: &ConsumerSpec) -> String {
-    if consumer.protocol == GroupProtocol::Share {
-        let command = Tool::new("console-share-consumer").option("topic", consumer.topics.join(","));
-        return command.option("group", &consumer.group).0;
-    }
-    let mut command = Tool::new("console-consumer");
-    let defaults = ConsumerSpec::new("", "", "");
-    command = match &consumer.topics[..] {
-        [topic] => command.option("topic", topic),
-        topics => command.option("include", topics.join("|")),
+fn consume(consumer: &ConsumerSpec) -> Tool {
+    let command = match &consumer.topics[..] {
+        topics if consumer.protocol == GroupProtocol::Share => {
+            return Tool::new("console-share-consumer").option("topic", topics.join(","));
+        }
+        [topic] => Tool::new("console-consumer").option("topic", topic),
+        topics => Tool::new("console-consumer").option("include", topics.join("|")),
     };
-    command = command.option("group", &consumer.group).property("auto.offset.reset", consumer.reset);
-    if consumer.protocol != defaults.protocol {
-        command = command.property("group.protocol", consumer.protocol);
-    }
-    if consumer.isolation != defaults.isolation {
-        command = command.option("isolation-level", consumer.isolation);
-    }
-    if consumer.session_timeout != defaults.session_timeout {
-        command = command.property("session.timeout.ms", consumer.session_timeout.as_millis());
-    }
-    if consumer.assignors != defaults.assignors {
-        let class = |assignor| format!("org.apache.kafka.clients.consumer.{assignor:?}Assignor");
-        let classes: Vec<_> = consumer.assignors.iter().map(class).collect();
-        command = command.property("partition.assignment.strategy", classes.join(","));
-    }
-    consumer.instance_id.iter().fold(command, |command, id| command.property("group.instance.id", id)).0
+    let never_commits = consumer.auto_commit.is_none() && !consumer.has_manual_commits();
+    if never_commits { command.property("enable.auto.commit", false) } else { command }
 }
 
 /// A command line under construction.
@@ -221,6 +188,17 @@ impl Tool {
 
     fn option(self, name: &str, value: impl ToString) -> Self {
         Self(format!("{} --{name} {}", self.0, quote(&value.to_string())))
+    }
+
+    /// Adds the configs that a client needs. The tools have options of their own for some.
+    fn configs(self, client: &ClientSpec) -> Self {
+        let stated = client.configs().filter(|config| config.is_stated);
+        stated.fold(self, |command, ConfigValue { name, value, .. }| match name {
+            "group.id" => command.option("group", value),
+            "isolation.level" => command.option("isolation-level", value),
+            "transactional.id" => command.option("transactional-id", value),
+            _ => command.property(name, value),
+        })
     }
 
     fn property(self, key: &str, value: impl ToString) -> Self {

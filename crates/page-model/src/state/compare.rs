@@ -3,18 +3,16 @@
 use std::rc::Rc;
 
 use shore_experiment::compare::{Comparison, Results};
-use shore_experiment::scenario::{Scenario, SetUp};
+use shore_experiment::scenario::Scenario;
 use shore_history::recording::VERSION;
 use shore_sim::{Action, ClientAction};
 use shore_view::message::{Pricing, decode, encode};
 
-use crate::protocol::{CompareUpdate, SavedComparison, SavedResults};
+use crate::protocol::{CompareUpdate, RunScenario, SavedComparison, SavedResults};
 
 /// The comparison of a project, and its results.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct CompareState {
-    /// The view takes the place of the stage, unless one of its runs is open.
-    pub is_shown: bool,
     /// `None` until the project has one.
     pub comparison: Option<Rc<Comparison>>,
     /// The set-up is from a run or a link, so it does not follow the stage.
@@ -41,7 +39,10 @@ pub struct CompareState {
 /// A change of the Compare view.
 #[derive(Clone, Debug)]
 pub enum CompareMsg {
-    Show(bool),
+    /// Takes the set-up of the stage, unless the comparison has its own. A new comparison also takes the run's steps.
+    FollowStage(RunScenario),
+    /// Replaces the scenario with that of a run, and shows it.
+    TakeRun(RunScenario),
     /// Shows the comparison of an example or of a link, and starts it.
     Present {
         script: Rc<str>,
@@ -73,26 +74,30 @@ impl CompareState {
     }
 
     /// What the project stores. `None` while it has no comparison.
-    pub fn to_saved(&self) -> Option<SavedComparison> {
+    pub fn to_saved(&self, is_shown: bool) -> Option<SavedComparison> {
         let encode_results = |played: &Rc<Comparison>| {
             encode::<SavedResults>(&(VERSION, played.to_string().into(), Results::clone(&self.results)))
         };
         Some(SavedComparison {
             text: self.comparison.as_ref()?.to_string().into(),
             has_own_set_up: self.has_own_set_up,
-            is_shown: self.is_shown,
+            is_shown,
             results: self.played.as_ref().map(encode_results).unwrap_or_default(),
         })
     }
 
-    /// The worker sends this whenever a cluster opens, so it must not replace newer edits.
+    /// Whether [`CompareMsg::TakeRun`] would discard steps or a set-up that only this comparison has.
+    pub fn would_lose_work(&self, scenario: &RunScenario) -> bool {
+        let Some(comparison) = &self.comparison else { return false };
+        let own = &comparison.scenario;
+        let run = Scenario::parse(&scenario.run).unwrap_or_default().of_run();
+        let loses_steps = own.steps.iter().any(|step| !run.steps.contains(step));
+        loses_steps || (self.has_own_set_up && !own.set_up.is_same_system(&run.set_up))
+    }
+
     pub(super) fn restore(&mut self, saved: &SavedComparison) {
-        if self.comparison.is_some() {
-            return;
-        }
         self.comparison = Comparison::parse(&saved.text).ok().map(Rc::new);
         self.has_own_set_up = saved.has_own_set_up;
-        self.is_shown |= saved.is_shown;
         let results = decode::<SavedResults>(&saved.results).filter(|(version, ..)| *version == VERSION);
         if let Some((_, text, results)) = results
             && let Ok(played) = Comparison::parse(&text)
@@ -105,7 +110,7 @@ impl CompareState {
 
     /// Takes the set-up of the stage. The run becomes the scenario if the visitor has chosen it, or if there is none.
     /// A new comparison begins with `pricing`.
-    pub(super) fn read_scenario(&mut self, stage: &str, run: &str, is_chosen: bool, pricing: Pricing) {
+    fn read_scenario(&mut self, RunScenario { stage, run }: &RunScenario, is_chosen: bool, pricing: Pricing) {
         let Ok(mut stage) = Scenario::parse(stage) else { return };
         let mut comparison =
             self.comparison.as_deref().cloned().unwrap_or_else(|| Comparison { pricing, ..Comparison::default() });
@@ -116,8 +121,7 @@ impl CompareState {
         if is_chosen || self.comparison.is_none() {
             comparison.scenario = run;
             let has_steps = !comparison.scenario.steps.is_empty();
-            self.has_own_set_up =
-                (is_chosen || has_steps) && !is_same_system(&comparison.scenario.set_up, &stage.set_up);
+            self.has_own_set_up = (is_chosen || has_steps) && !comparison.scenario.set_up.is_same_system(&stage.set_up);
         } else if have_producers_left && !self.has_own_set_up {
             // The stage shows the result of the failover. The system to compare is the one before it.
             comparison.scenario.set_up = run.set_up;
@@ -135,7 +139,7 @@ impl CompareState {
         }
         self.edit(Rc::new(comparison));
         if std::mem::take(&mut self.starts_by_itself) {
-            self.update(CompareMsg::Start);
+            self.update(CompareMsg::Start, pricing);
         }
     }
 
@@ -154,11 +158,11 @@ impl CompareState {
         }
     }
 
-    pub(super) fn update(&mut self, message: CompareMsg) {
+    pub(super) fn update(&mut self, message: CompareMsg, pricing: Pricing) {
         match message {
-            CompareMsg::Show(is_shown) => self.is_shown = is_shown,
+            CompareMsg::FollowStage(scenario) => self.read_scenario(&scenario, false, pricing),
+            CompareMsg::TakeRun(scenario) => self.read_scenario(&scenario, true, pricing),
             CompareMsg::Present { script, is_link } => {
-                self.is_shown = true;
                 self.comparison = Comparison::parse(&script)
                     .map_err(|error| self.error = Some(error.to_string().into()))
                     .ok()
@@ -168,10 +172,7 @@ impl CompareState {
                 self.starts_by_itself = self.comparison.is_some();
             }
             CompareMsg::Edit(comparison) => self.edit(comparison),
-            CompareMsg::EditOnStage => {
-                self.has_own_set_up = false;
-                self.is_shown = false;
-            }
+            CompareMsg::EditOnStage => self.has_own_set_up = false,
             CompareMsg::Start if self.comparison.as_ref().is_some_and(|comparison| comparison.check().is_ok()) => {
                 self.attempts += 1;
                 self.attempt = Some(self.attempts);
@@ -199,23 +200,21 @@ impl CompareState {
     }
 }
 
-/// A restart changes the order of the clients, which does not matter.
-fn is_same_system(one: &SetUp, other: &SetUp) -> bool {
-    let has_same_size = (one.brokers, one.actions.len()) == (other.brokers, other.actions.len());
-    has_same_size && one.actions.iter().all(|action| other.actions.contains(action))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn scenario(stage: &str, run: &str) -> RunScenario {
+        RunScenario { stage: stage.into(), run: run.into() }
+    }
 
     #[test]
     fn after_a_failover_an_earlier_comparison_takes_the_set_up_from_before_it() {
         let single = "shore-script 1\nadd-producer name=shop topic=orders\n";
         let run = format!("# Step: 70s fail-over from=east\n{single}add-cluster\n");
         let mut state = CompareState::default();
-        state.read_scenario(single, single, false, Pricing::default());
-        state.read_scenario("shore-script 1\nadd-cluster\n", &run, false, Pricing::default());
+        state.read_scenario(&scenario(single, single), false, Pricing::default());
+        state.read_scenario(&scenario("shore-script 1\nadd-cluster\n", &run), false, Pricing::default());
         assert_eq!(state.comparison.unwrap().scenario.set_up, Scenario::parse(&run).unwrap().set_up);
     }
 }

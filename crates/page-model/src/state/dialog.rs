@@ -87,6 +87,8 @@ pub enum Dialog {
     RollingRestart,
     RunUntil,
     Share,
+    /// Shares the stored run with this number.
+    ShareRun(u32),
     Examples,
     Projects,
     RenameProject,

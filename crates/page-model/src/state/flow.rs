@@ -7,8 +7,6 @@ use shore_view::message::{
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct FlowState {
-    /// The stage shows the flow instead of the brokers.
-    pub is_shown: bool,
     /// The cluster is the visitor's own Sandbox. No other cluster may use or change its saved code and configs.
     pub is_stored: bool,
     pub query: FlowQuery,
@@ -30,7 +28,6 @@ pub struct FlowState {
 
 #[derive(Clone, Debug)]
 pub enum FlowMsg {
-    Show(bool),
     Focus(FlowFocus),
     Trace(Option<TracedRecord>),
     Search(Rc<str>),
@@ -88,9 +85,7 @@ impl FlowState {
 
     pub(super) fn update(&mut self, message: FlowMsg) {
         match message {
-            FlowMsg::Show(is_shown) => self.is_shown = is_shown,
             FlowMsg::Focus(focus) => {
-                self.is_shown = true;
                 self.query = FlowQuery { focus, traced: self.query.traced.take(), ..FlowQuery::default() };
             }
             FlowMsg::Trace(record) => self.query.traced = record,

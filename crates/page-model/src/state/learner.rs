@@ -9,7 +9,7 @@ use shore_lesson::{Control, Drawer, Figure, Header, Page, StepText, TaskText, Un
 use shore_sim::{Action, ClientSpec, ConsumerSpec};
 
 use super::flow::FlowMsg;
-use super::{App, Selection, Tab};
+use super::{App, Selection, Tab, ViewChoice};
 use shore_view::message::OutcomeFilter;
 
 /// The learner's choices. They survive a reload, and do not rewind with the clock.
@@ -246,14 +246,13 @@ impl App {
         let Some((lesson, index)) = self.lesson.clone().zip(self.page_index()) else { return };
         let drawer = &lesson.drawers[index];
         self.selection = None;
-        self.hides_figure = false;
-        self.shows_one_cluster = false;
+        let focus = if let Some(Figure::Flow(focus)) = &lesson.figures[index] { Some(focus) } else { None };
+        self.view_choice = ViewChoice::with_stage(focus.is_some());
         let flow = Rc::make_mut(&mut self.flow);
         flow.update(FlowMsg::Trace(None));
-        flow.update(match &lesson.figures[index] {
-            Some(Figure::Flow(focus)) => FlowMsg::Focus(focus.clone()),
-            _ => FlowMsg::Show(false),
-        });
+        if let Some(focus) = focus {
+            flow.update(FlowMsg::Focus(focus.clone()));
+        }
         self.filter.outcome = if *drawer == Drawer::LostRecords { OutcomeFilter::Lost } else { OutcomeFilter::All };
         self.is_editor_open = false;
         match drawer {

@@ -19,18 +19,18 @@ mod record_list;
 pub mod record_tools;
 pub mod request_faults;
 mod request_kind;
+mod resent;
 mod selection;
 pub mod snippets;
 mod source;
 pub mod summary;
 mod terminals;
 mod topic_choice;
+mod view;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
 
-use shore_base::SmallMap;
-use shore_experiment::project::RunSummary;
 use shore_lesson::LessonText;
 
 pub use self::challenge::{ChallengeMsg, ChallengePane, ChallengeState, SavedTest, TestState};
@@ -44,19 +44,21 @@ pub use self::learner::{Guide, Notes};
 pub use self::record_list::RecordList;
 use self::record_tools::{Formats, PartitionOffset, RecordChoice, RecordSet, TopicFormats};
 pub use self::request_kind::RequestKind;
+pub use self::resent::ResentRecords;
 pub use self::selection::Selection;
 pub use self::source::Source;
 pub use self::terminals::{Menu, TerminalMsg, Terminals};
 pub use self::topic_choice::{Excerpt, TopicChoice, shared_prefix};
-use crate::protocol::{FromWorker, LessonProgress, ProjectUpdate, StartError};
+pub use self::view::{View, ViewChoice};
+use crate::protocol::{FromWorker, LessonProgress, ProjectUpdate, SavedComparison, StartError};
 use shore_view::message::{
-    Charts, Config, Details, EventEntry, Evidence, Exchange, GroupTimeline, LIVE_LOG_LENGTH, LOG_LENGTH, OutcomeFilter,
-    Pricing, RecordHistory, RecordPage, RecordRef, RecordTape, Samples, SchemaPage, Screen, SecurityPage, SegmentFiles,
-    SentPage, Sequence, SequenceFilter, Share, Subject, ZoneRates,
+    Delta, Details, EventEntry, Evidence, Exchange, LIVE_LOG_LENGTH, LOG_LENGTH, OutcomeFilter, Pricing, Screen,
+    Subject,
 };
 use shore_view::thinning::thin_out;
 
-/// Everything that the page knows. Each change clones it, so its large parts are in an `Rc`.
+/// What several components need to know. Each change clones it, so its large parts are in an `Rc`. The result of a
+/// query belongs to the component that has asked for it.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct App {
     pub source: Source,
@@ -66,6 +68,8 @@ pub struct App {
     pub log: VecDeque<Rc<Exchange>>,
     /// Newest last.
     pub events: VecDeque<Rc<EventEntry>>,
+    /// [`App::view`] is the view that follows from it.
+    pub view_choice: ViewChoice,
     pub tab: Tab,
     /// Only the tabs of the drawer are shown.
     pub is_drawer_closed: bool,
@@ -75,38 +79,15 @@ pub struct App {
     pub terminals: Rc<Terminals>,
     pub flow: Rc<FlowState>,
     pub compare: Rc<CompareState>,
-    /// The contents of the Runs tab.
-    pub runs: Rc<[RunSummary]>,
-    /// The export of the Metrics tab that the visitor has asked for, and the run's scenario once it has arrived.
-    pub metrics_report: Option<(ReportFormat, Option<Rc<str>>)>,
     /// The event that a cause has linked to.
     pub linked_event: Option<u64>,
-    /// The contents of the Records tab and of the Metrics tab.
-    pub sent: Option<Rc<SentPage>>,
-    pub charts: Option<Rc<Charts>>,
-    pub zone_rates: Option<Rc<ZoneRates>>,
     pub pricing: Pricing,
-    /// The records on the stage, by topic and partition.
-    pub tapes: Tapes,
-    /// The history of the record in the panel. The inner `None` means that it is unknown.
-    pub history: Option<(RecordRef, Option<Rc<RecordHistory>>)>,
     pub selection: Option<Selection>,
     /// The request in the panel. It stays there after it has been evicted from the log.
     pub exchange: Option<Rc<Exchange>>,
-    /// The worker's details for the selection.
-    pub details: Option<Rc<Details>>,
-    /// The default configs of a new topic.
-    pub defaults: Option<Rc<Vec<Config>>>,
-    /// For the open Share dialog.
-    pub share: Option<Rc<Share>>,
-    /// The topic whose configs were requested last, and these configs.
-    pub configs: Option<(Rc<str>, Rc<Vec<Config>>)>,
-    /// The last records that the worker has sent, and the id of the query.
-    pub records: Option<(u32, Rc<RecordPage>)>,
     /// How the content of records is shown.
     pub formats: Rc<TopicFormats>,
-    /// The records that this page has sent again, by the id of their topic.
-    pub resent: SmallMap<Rc<str>, Rc<BTreeSet<PartitionOffset>>>,
+    pub resent: Rc<ResentRecords>,
     /// Increases when the cluster jumps in time or restarts. Records that were read before may be stale.
     pub jumps: u32,
     pub dialog: Option<Dialog>,
@@ -121,31 +102,13 @@ pub struct App {
     pub notes: Rc<Notes>,
     pub challenge: Option<Rc<ChallengeState>>,
     pub incident: Option<Rc<IncidentState>>,
-    /// The learner has switched from the figure of this page to the brokers.
-    pub hides_figure: bool,
-    /// The last data of the figures.
-    pub sequences: SmallMap<SequenceFilter, Rc<Sequence>>,
-    pub segments: Rc<SegmentFiles>,
-    pub samples: Rc<Samples>,
-    pub schemas: Option<Rc<SchemaPage>>,
-    pub security: Option<Rc<SecurityPage>>,
-    pub group_timeline: Option<Rc<GroupTimeline>>,
     /// On the page of a running broker: the point in time that the visitor has chosen on the time bar.
     pub marked_micros: Option<u64>,
-    /// The page of a running broker shows how to connect, although clients have connected.
-    pub shows_address: bool,
-    /// Whether the visitor has chosen the overview of a running broker, or another view. `None` before any choice.
-    pub wants_overview: Option<bool>,
-    /// The visitor has left the overview of two clusters for the views of one.
-    pub shows_one_cluster: bool,
     /// The page of a running broker asks for no updates.
     pub is_frozen: bool,
     /// The last crash of the worker, until it is dismissed.
     pub crash: Option<Crash>,
 }
-
-/// The last tape that the worker has sent, by topic and partition.
-pub type Tapes = BTreeMap<(Rc<str>, i32), Rc<RecordTape>>;
 
 /// A component repeats its query when this key changes. See [`App::refresh_key`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -176,13 +139,6 @@ pub enum Tab {
     Runs,
     /// Only on the page of a running broker.
     Advice,
-}
-
-/// How results leave the page.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ReportFormat {
-    Markdown,
-    Picture,
 }
 
 /// The state of the worker.
@@ -225,6 +181,11 @@ pub enum Msg {
     SetDialog(Option<Dialog>),
     /// The dialog has sent the command with this id.
     CommandSent(u32),
+    ShowView(View),
+    /// Shows Brokers or Flow, whichever was shown last.
+    ShowStage,
+    /// Replaces the visitor's choice of a view.
+    ResetView(ViewChoice),
     ShowTab(Tab),
     CloseDrawer,
     ShowEditor(bool),
@@ -236,10 +197,8 @@ pub enum Msg {
     SetNotes(Notes),
     Challenge(ChallengeMsg),
     Compare(CompareMsg),
-    ReportMetrics(Option<ReportFormat>),
     /// Switches between the controls of the lesson and all of them.
     ToggleControls,
-    ShowFigure,
     SetFilter(Filter),
     /// Opens the Records tab with these filters.
     ShowRecords {
@@ -252,9 +211,6 @@ pub enum Msg {
     ShowEvidence(Rc<str>, Evidence),
     /// Scrolls the events and the metrics of a running broker to a point in time.
     ShowTime(u64),
-    ShowAddress(bool),
-    ShowOverview,
-    ShowBothClusters(bool),
     Freeze(bool),
     ShowInternal(bool),
     SetFormats(Rc<str>, Formats),
@@ -288,7 +244,6 @@ impl App {
             Msg::Select(selection) => {
                 let selection = selection.map(|selection| self.resolve_client(selection));
                 if selection != next.selection {
-                    next.details = None;
                     next.exchange = next.selected_exchange(&selection);
                 }
                 if let Some(topic) = selection.as_ref().and_then(|selection| self.topic_to_show(selection)) {
@@ -303,10 +258,15 @@ impl App {
             }
             Msg::SetDialog(dialog) => {
                 next.dialog = dialog;
-                next.share = None;
                 next.command = None;
             }
             Msg::CommandSent(id) => next.command = Some(SentCommand { id, error: None }),
+            Msg::ShowView(view) => {
+                next.selection.take_if(|_| view == View::Compare);
+                next.view_choice.choose(view);
+            }
+            Msg::ShowStage => next.view_choice.choose(self.view_choice.stage),
+            Msg::ResetView(choice) => next.view_choice = choice,
             Msg::ShowTab(tab) => next.show_tab(tab),
             Msg::CloseDrawer => next.is_drawer_closed = true,
             Msg::ShowEditor(true) => next.open_editor(),
@@ -330,13 +290,8 @@ impl App {
                 next.show_challenge_pane(ChallengePane::Task);
             }
             Msg::Challenge(message) => next.update_challenge(message),
-            Msg::Compare(message) => {
-                next.selection.take_if(|_| matches!(message, CompareMsg::Show(true)));
-                Rc::make_mut(&mut next.compare).update(message);
-            }
-            Msg::ReportMetrics(format) => next.metrics_report = format.map(|format| (format, None)),
+            Msg::Compare(message) => next.update_comparison(message),
             Msg::ToggleControls => Rc::make_mut(&mut next.notes).shows_all_controls ^= true,
-            Msg::ShowFigure => next.hides_figure = false,
             Msg::SetFilter(filter) => next.filter = filter,
             Msg::ShowRecords { outcome, topic } => {
                 next.show_tab(Tab::Records);
@@ -348,9 +303,6 @@ impl App {
             }
             Msg::ShowEvidence(title, evidence) => next.show_evidence(title, evidence),
             Msg::ShowTime(micros) => next.show_time(micros),
-            Msg::ShowAddress(shown) => next.shows_address = shown,
-            Msg::ShowOverview => next.wants_overview = Some(true),
-            Msg::ShowBothClusters(shown) => next.show_both_clusters(shown),
             Msg::Freeze(is_frozen) => next.is_frozen = is_frozen,
             Msg::ShowInternal(shown) => next.show_internal = shown,
             Msg::SetFormats(topic, formats) => Rc::make_mut(&mut next.formats).set(topic, formats),
@@ -366,7 +318,13 @@ impl App {
             }
             Msg::DismissNotice => next.notice = None,
             Msg::DismissCrash => next.crash = None,
-            Msg::WorkerState(worker_state) => next.worker_state = worker_state,
+            Msg::WorkerState(worker_state) => {
+                if worker_state == WorkerState::TakenOver {
+                    // The other tab may edit the comparison, so this one must read it again later.
+                    next.compare = Rc::default();
+                }
+                next.worker_state = worker_state;
+            }
         }
         if next.page_index() != self.page_index() {
             next.turn_page();
@@ -379,12 +337,8 @@ impl App {
             self.open_editor();
             self.show_challenge_pane(ChallengePane::Code);
         }
-        if matches!(message, FlowMsg::Show(_)) {
-            self.hides_figure = true;
-            self.wants_overview = Some(false);
-        }
-        if matches!(message, FlowMsg::Show(_)) && self.shows_comparison() {
-            Rc::make_mut(&mut self.compare).is_shown = false;
+        if matches!(message, FlowMsg::Focus(_)) {
+            self.view_choice.choose(View::Flow);
         }
         Rc::make_mut(&mut self.flow).update(message);
     }
@@ -400,43 +354,59 @@ impl App {
         Rc::make_mut(self.challenge.get_or_insert_default()).update(message);
     }
 
-    fn update_project(&mut self, update: ProjectUpdate) {
-        match update {
-            ProjectUpdate::Created(_) => {}
-            ProjectUpdate::Runs(runs) => self.runs = runs,
-            ProjectUpdate::Comparison(saved) => Rc::make_mut(&mut self.compare).restore(&saved),
-            ProjectUpdate::Scenario { run, .. } if let Some((_, wanted @ None)) = &mut self.metrics_report => {
-                *wanted = Some(run);
+    fn update_comparison(&mut self, message: CompareMsg) {
+        match message {
+            CompareMsg::Present { .. } | CompareMsg::TakeRun(_) | CompareMsg::SetOpenRun(None) => {
+                self.view_choice.choose(View::Compare);
             }
-            ProjectUpdate::Scenario { stage, run, number } => {
-                let compare = Rc::make_mut(&mut self.compare);
-                compare.read_scenario(&stage, &run, number.is_some(), self.pricing);
-                compare.is_shown |= number.is_some();
+            CompareMsg::EditOnStage => self.view_choice.chosen = None,
+            _ => {}
+        }
+        Rc::make_mut(&mut self.compare).update(message, self.pricing);
+    }
+
+    /// The worker sends the comparison whenever a cluster opens, so it must not replace newer edits.
+    fn restore_comparison(&mut self, saved: &SavedComparison) {
+        if self.compare.comparison.is_none() {
+            Rc::make_mut(&mut self.compare).restore(saved);
+            if saved.is_shown {
+                self.view_choice.choose(View::Compare);
             }
         }
     }
 
-    /// Whether the Compare view takes the place of the stage.
-    pub fn shows_comparison(&self) -> bool {
-        self.compare.is_shown && self.compare.open_run.is_none()
-    }
-
-    /// Whether the overview of a running broker takes the place of the stage. It is the default with several topics.
-    pub fn shows_overview(&self) -> bool {
-        let own_topics = self.screen.topics.iter().filter(|topic| !topic.name.starts_with('_'));
-        self.screen.live.is_some() && self.wants_overview.unwrap_or(own_topics.count() > 1)
-    }
-
-    /// Whether the overview of two clusters takes the place of the stage.
-    pub fn shows_both_clusters(&self) -> bool {
-        self.screen.clusters.is_some() && !self.shows_one_cluster && !self.shows_comparison()
-    }
-
-    fn show_both_clusters(&mut self, shown: bool) {
-        self.shows_one_cluster = !shown;
-        if self.shows_comparison() {
-            Rc::make_mut(&mut self.compare).is_shown = false;
+    fn apply_delta(&mut self, mut delta: Delta) {
+        if delta.has_jumped {
+            self.log.clear();
+            self.events.clear();
+            self.jumps += 1;
         }
+        let exchanges = std::mem::take(&mut delta.exchanges);
+        for event in std::mem::take(&mut delta.events) {
+            self.add_event(event);
+        }
+        let was_open = !self.screen.nodes.is_empty();
+        let had_clusters = self.screen.clusters.is_some();
+        let was_running_forward = was_open && !delta.has_jumped;
+        self.screen.apply(delta);
+        if !had_clusters && self.screen.clusters.is_some() {
+            if was_running_forward && !self.is_comparing() {
+                self.view_choice.chosen = None;
+            }
+            // The overview needs the height.
+            self.is_drawer_closed |= self.view() == View::BothClusters;
+        }
+        if self.view_choice.chosen.is_none() && self.view() == View::Overview {
+            // It must not disappear when a topic is deleted.
+            self.view_choice.choose(View::Overview);
+            // The overview lists the findings, and needs the height.
+            self.is_drawer_closed |= self.tab == Tab::Advice;
+        }
+        for exchange in exchanges {
+            self.add_exchange(exchange);
+        }
+        self.drop_stale_selection();
+        self.drop_stale_dialog();
     }
 
     /// Whether the cluster is the one in the browser's storage.
@@ -471,7 +441,6 @@ impl App {
 
     fn show_evidence(&mut self, title: Rc<str>, evidence: Evidence) {
         self.show_tab(Tab::Requests);
-        self.group_timeline = None;
         self.filter.diagram_client = None;
         self.filter.evidence = Some((title, evidence));
     }
@@ -483,12 +452,6 @@ impl App {
             let nearest = self.filtered_events().min_by_key(|event| event.at_micros.abs_diff(micros));
             self.linked_event = nearest.map(|event| event.id);
         }
-    }
-
-    /// Whether the page of a running broker shows how to connect, in place of the stage.
-    pub fn shows_connect_card(&self) -> bool {
-        let has_topics = self.screen.topics.iter().any(|topic| topic.partitions.iter().any(|it| it.log_end > 0));
-        self.screen.live.as_ref().is_some_and(|live| self.shows_address || !(live.has_had_clients || has_topics))
     }
 
     fn show_tab(&mut self, tab: Tab) {
@@ -503,13 +466,11 @@ impl App {
 
     /// The records of a topic that this page has sent again.
     pub fn resent_of(&self, topic: &str) -> Rc<BTreeSet<PartitionOffset>> {
-        self.screen.topic(topic).and_then(|topic| self.resent.get(&topic.id)).cloned().unwrap_or_default()
+        Rc::new(self.resent.of(&self.screen, topic))
     }
 
     fn mark_resent(&mut self, topic: &str, offsets: impl IntoIterator<Item = PartitionOffset>) {
-        if let Some(topic) = self.screen.topic(topic) {
-            Rc::make_mut(self.resent.entry(topic.id.clone()).or_default()).extend(offsets);
-        }
+        Rc::make_mut(&mut self.resent).add(&self.screen, topic, offsets.into_iter().collect());
     }
 
     fn close_dialog(&mut self) {
@@ -524,43 +485,19 @@ impl App {
             | FromWorker::Program { .. }
             | FromWorker::LessonRun(_)
             | FromWorker::Compare(_)
+            | FromWorker::Project(ProjectUpdate::Created(_))
+            | FromWorker::ProjectDetails { .. }
             | FromWorker::Test(_) => {}
-            FromWorker::Project(update) => self.update_project(update),
+            FromWorker::Project(ProjectUpdate::Comparison(saved)) => self.restore_comparison(&saved),
             FromWorker::Opened => {
                 self.worker_state = WorkerState::Running;
                 self.screen = Screen::default();
-                self.resent.clear();
                 self.log.clear();
                 self.events.clear();
                 self.jumps += 1;
             }
             FromWorker::StartFailed(error) => self.worker_state = WorkerState::StartFailed(error),
-            FromWorker::Delta(mut delta) => {
-                if delta.has_jumped {
-                    self.resent.clear();
-                    self.log.clear();
-                    self.events.clear();
-                    self.jumps += 1;
-                }
-                let exchanges = std::mem::take(&mut delta.exchanges);
-                for event in std::mem::take(&mut delta.events) {
-                    self.add_event(event);
-                }
-                let had_clusters = self.screen.clusters.is_some();
-                self.screen.apply(*delta);
-                // The overview needs the height.
-                self.is_drawer_closed |= !had_clusters && self.shows_both_clusters();
-                if self.wants_overview.is_none() && self.shows_overview() {
-                    self.wants_overview = Some(true);
-                    // The overview lists the findings, and needs the height.
-                    self.is_drawer_closed |= self.tab == Tab::Advice;
-                }
-                for exchange in exchanges {
-                    self.add_exchange(exchange);
-                }
-                self.drop_stale_selection();
-                self.drop_stale_dialog();
-            }
+            FromWorker::Delta(delta) => self.apply_delta(*delta),
             FromWorker::Lesson(lesson) => {
                 self.lesson = Some(lesson);
                 self.progress = Rc::default();
@@ -570,7 +507,7 @@ impl App {
                 Rc::make_mut(self.challenge.get_or_insert_default()).apply(update);
                 if !had_code && self.has_code() {
                     self.open_editor();
-                    Rc::make_mut(&mut self.flow).is_shown = self.teaches_streams();
+                    self.view_choice = ViewChoice::with_stage(self.teaches_streams());
                 }
             }
             FromWorker::Incident(text) => {
@@ -592,7 +529,7 @@ impl App {
                 Rc::make_mut(&mut self.flow).finished_command = id;
                 self.handle_command_result(id, result.map_err(|error| error.text));
             }
-            FromWorker::Details { id, details } => self.apply_details(id, *details),
+            FromWorker::Details { details, .. } => self.apply_details(*details),
             FromWorker::Crashed { trace } => {
                 let lost = self.screen.storage.memory_only.is_some() || self.header().is_some();
                 self.crash = Some(Crash { trace, lost });
@@ -604,41 +541,18 @@ impl App {
         }
     }
 
-    fn apply_details(&mut self, id: u32, details: Details) {
+    /// The editor, the dialogs and the Flow view share the applications, and a completion changes a terminal.
+    fn apply_details(&mut self, details: Details) {
         match details {
-            Details::Configs { topic, configs } => match topic {
-                Some(topic) => self.configs = Some((topic, Rc::new(configs))),
-                None => self.defaults = Some(Rc::new(configs)),
-            },
-            Details::Sequence(filter, sequence) => {
-                self.sequences.insert(filter, Rc::new(sequence));
-            }
             Details::Flow(applications, graph) => {
                 let flow = Rc::make_mut(&mut self.flow);
                 flow.applications = applications.into();
                 flow.graph = graph.map(|graph| Rc::new(flow::with_problems(graph, &self.screen)));
             }
-            Details::Segments(files) => self.segments = Rc::new(files),
-            Details::Samples(samples) => self.samples = samples,
-            Details::GroupTimeline(timeline) => self.group_timeline = Some(timeline),
-            Details::Security(page) => self.security = Some(page),
-            Details::Schemas(page) => self.schemas = Some(page),
-            Details::Share(share) => self.share = Some(Rc::new(share)),
-            Details::Records(page) => self.records = Some((id, Rc::new(page))),
-            Details::Sent(page) => self.sent = Some(Rc::new(page)),
-            Details::ZoneRates(rates) => self.zone_rates = Some(rates),
-            Details::Metrics(charts) => self.charts = Some(Rc::new(charts)),
-            Details::History(record, history) => {
-                self.history = Some((record, history.map(Rc::new)));
-            }
-            Details::Tape(tape) => {
-                self.tapes.retain(|(topic, _), _| self.screen.topic(topic).is_some());
-                self.tapes.insert((tape.topic.clone(), tape.partition), Rc::new(tape));
-            }
             Details::Completion { terminal, line, completion } => {
                 Rc::make_mut(&mut self.terminals).complete(terminal, &line, completion);
             }
-            details => self.details = Some(Rc::new(details)),
+            _ => {}
         }
     }
 
@@ -750,7 +664,6 @@ impl App {
     fn drop_stale_selection(&mut self) {
         if self.selection.as_ref().is_some_and(|selection| !self.selection_exists(selection)) {
             self.selection = None;
-            self.details = None;
         }
     }
 

@@ -32,6 +32,11 @@ impl Source {
         self == Self::Simulator
     }
 
+    /// Programs outside the page connect to the cluster, so the page has its address and an overview of services.
+    pub fn has_outside_clients(self) -> bool {
+        self == Self::Broker
+    }
+
     /// The drawer lists the mistakes of clients.
     pub fn gives_advice(self) -> bool {
         self == Self::Broker

@@ -41,6 +41,12 @@ actions! {
             config: BTreeMap<String, String>,
             reset: Vec<String> = Vec::new(),
         },
+        /// Like `alter-configs`, for the dynamic configs of one broker. Without `broker`, for the defaults of all.
+        "configure-brokers" => ConfigureBrokers {
+            broker: Option<i32> = None,
+            config: BTreeMap<String, String>,
+            reset: Vec<String> = Vec::new(),
+        },
         /// Adds partitions to a topic, so that it has `total` of them.
         "create-partitions" => CreatePartitions { topic: String, total: i32 },
         /// Deletes all records before `offset`; -1 is the high watermark.
@@ -106,6 +112,8 @@ impl AdminAction {
             Self::DeleteTopic { name } => format!("Deleted topic {name}"),
             Self::AlterConfigs { topic, .. } => format!("Changed the configs of {topic}"),
             Self::ConfigureGroup { group, .. } => format!("Changed the configs of the group {group}"),
+            Self::ConfigureBrokers { broker: Some(broker), .. } => format!("Changed the configs of broker {broker}"),
+            Self::ConfigureBrokers { broker: None, .. } => "Changed the configs of all brokers".to_owned(),
             Self::CreatePartitions { topic, total } => format!("Topic {topic} now has {total} partitions"),
             Self::DeleteRecords { topic, partition, offset: -1 } => {
                 format!("Deleted all records of {topic}-{partition}")
@@ -132,6 +140,10 @@ impl AdminAction {
             Self::DeleteTopic { name } => calls::delete_topics(&[name]).into(),
             Self::AlterConfigs { topic, config, reset } => alter_configs(ConfigResource::TOPIC, topic, config, reset),
             Self::ConfigureGroup { group, config, reset } => alter_configs(ConfigResource::GROUP, group, config, reset),
+            Self::ConfigureBrokers { broker, config, reset } => {
+                let name = broker.map(|id| id.to_string()).unwrap_or_default();
+                alter_configs(ConfigResource::BROKER, name, config, reset)
+            }
             Self::CreatePartitions { topic, total } => calls::create_partitions(&topic, total, Vec::new()).into(),
             Self::DeleteRecords { topic, partition, offset } => {
                 calls::delete_records(TopicPartition::new(topic, partition), offset).into()

@@ -1,6 +1,5 @@
 //! Actions that concern two clusters: adding the second one, their link, and MirrorMaker. `failover` has the rest.
 
-use shore_app::ActionId;
 use shore_base::Duration;
 use shore_connect::mirror::{Flow, MirrorProperties};
 use shore_connect::{Config, Settings, Worker};
@@ -144,32 +143,6 @@ impl World {
             self.with_side(side, |world| world.record_action(Action::Cluster(action.clone()), |_, _| ()));
         }
         Ok(())
-    }
-
-    /// The events of the first cluster have all actions, so an observer of those can count them.
-    pub(super) fn act_in_cluster(&mut self, name: String, action: Action) -> Result<Option<ActionId>, ActionError> {
-        let side = self.find_cluster(&name)?;
-        if side == Side::First || !action.applies_to_one_cluster() {
-            return self.act(action);
-        }
-        self.record_action(Action::InCluster(name, Box::new(action.clone())), |_, _| ());
-        self.with_side(side, |world| world.act(action))
-    }
-
-    /// The action that does the same in this cluster of the world.
-    pub fn address_to(&self, side: Side, action: Action) -> Action {
-        match self.cluster_name(side).filter(|_| side == Side::Second && action.applies_to_one_cluster()) {
-            Some(name) => Action::InCluster(name.to_owned(), Box::new(action)),
-            None => action,
-        }
-    }
-
-    /// The cluster that an action applies to, and the action without its `cluster`.
-    pub fn recipient<'a>(&self, action: &'a Action) -> (Side, &'a Action) {
-        match action {
-            Action::InCluster(name, action) => (self.find_cluster(name).unwrap_or_default(), action),
-            action => (Side::First, action),
-        }
     }
 
     /// The actions that give another world the same second cluster and link, without topics, clients and faults.

@@ -3,6 +3,7 @@
 //! Each file declares the actions on one kind of application, with their text form, and carries them out. The actions
 //! on nodes, links, requests and the clock are in [`shore_engine::action`].
 
+mod address;
 mod admin;
 mod client;
 mod cluster;
@@ -33,6 +34,7 @@ use shore_engine::{AnyAction, Engine};
 use crate::apps::ClientSpec;
 use crate::world::{Side, World};
 
+pub use address::AddressedAction;
 pub use admin::{AdminAction, Replicas};
 pub use client::ClientAction;
 pub(crate) use client::Launch;
@@ -65,8 +67,6 @@ pub enum Action {
     Link(LinkAction),
     Zone(ZoneAction),
     Cluster(ClusterAction),
-    /// Another action, with the field `cluster`.
-    InCluster(String, Box<Self>),
     /// Adds a rule that makes requests fail.
     Rule(Rule),
     Fault(FaultAction),
@@ -105,8 +105,8 @@ impl Action {
         Fields::parse(&self.to_string()).map(Fields::into_values).unwrap_or_default()
     }
 
-    /// The same action with another value in one field of its text form.
-    pub fn with_field(&self, name: &str, value: &str) -> Result<Self, ParseActionError> {
+    /// The same action with another value in one field of its text form, or without that field.
+    pub fn with_field(&self, name: &str, value: Option<&str>) -> Result<Self, ParseActionError> {
         let text = self.to_string();
         let mut fields = Fields::parse(&text)?;
         fields.replace(name, value);
@@ -115,15 +115,12 @@ impl Action {
         Ok(action)
     }
 
-    /// False for the actions on the clock and on both clusters, and for those that name their cluster already.
+    /// False for the actions on the clock and on both clusters.
     pub fn applies_to_one_cluster(&self) -> bool {
-        !matches!(self, Self::Clock(_) | Self::Cluster(_) | Self::InCluster(..))
+        !matches!(self, Self::Clock(_) | Self::Cluster(_))
     }
 
     fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
-        if fields.contains("cluster") {
-            return Ok(Self::InCluster(fields.require("cluster")?, Box::new(Self::read(fields)?)));
-        }
         if let Some(action) = ClusterAction::read(fields)? {
             return Ok(Self::Cluster(action));
         }
@@ -219,10 +216,7 @@ impl FromStr for Action {
     type Err = ParseActionError;
 
     fn from_str(line: &str) -> Result<Self, ParseActionError> {
-        let mut fields = Fields::parse(line)?;
-        let action = Self::read(&mut fields)?;
-        fields.finish()?;
-        Ok(action)
+        line.parse::<AddressedAction>()?.into_local().map_err(|error| ParseActionError { column: 1, message: error.0 })
     }
 }
 
@@ -243,7 +237,6 @@ impl Action {
             Self::Link(action) => action.write(Line::new(action.verb())),
             Self::Zone(action) => action.write(Line::new(action.verb())),
             Self::Cluster(action) => action.write(Line::new(action.verb())),
-            Self::InCluster(name, action) => action.to_line().field("cluster", name),
             Self::Rule(rule) => rule.write(Line::new(rule.verb())),
             Self::Fault(action) => action.write(Line::new(action.verb())),
             Self::Add(client) => client.write(Line::new(client.verb())),
@@ -260,11 +253,10 @@ impl Action {
 }
 
 impl World {
-    /// Carries out an action. Returns an id if the outcome is reported later, in [`crate::ActorEvent::Done`].
+    /// Carries out an action in the first cluster. Returns an id if the outcome is reported later, in [`crate::ActorEvent::Done`].
     pub fn act(&mut self, action: Action) -> Result<Option<ActionId>, ActionError> {
         match action {
             Action::Cluster(action) => self.act_on_clusters(action).map(|()| None),
-            Action::InCluster(name, action) => self.act_in_cluster(name, *action),
             action => self.with_side(Side::First, |world| action.act(world)),
         }
     }
@@ -324,7 +316,7 @@ impl Action {
             Self::Link(action) => engine.act_on_link(action)?,
             Self::Zone(action) => action.perform(engine)?,
             // Only a world can carry these out, and other hosts track or schedule their actions in its engine.
-            Self::Cluster(_) | Self::InCluster(..) => return Err(ONLY_ON_PAGE.into()),
+            Self::Cluster(_) => return Err(ONLY_ON_PAGE.into()),
             Self::Rule(rule) => engine.add_rule(rule)?,
             Self::Fault(action) => engine.act_on_faults(action)?,
             Self::Add(client) => client::add_client(engine, client, None)?,

@@ -121,6 +121,7 @@ const EXAMPLES: &[&str] = &[
     "commit actor=a",
     "acknowledge actor=a with=release",
     "configure-group group=g config.share.auto.offset.reset=earliest",
+    "configure-brokers broker=1 config.message.max.bytes=100000",
     "set-group members=3 group=g topics=x pace=50 protocol=consumer reset=earliest isolation=read_uncommitted auto-commit=5s on-error=retry",
     "restart-group group=g downtime=2s pause=5s",
     "stop actor=a",

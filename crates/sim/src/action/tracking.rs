@@ -61,7 +61,6 @@ impl Action {
             | Self::Link(_)
             | Self::Zone(_)
             | Self::Cluster(_)
-            | Self::InCluster(..)
             | Self::Rule(_)
             | Self::Fault(_)
             | Self::Client(..)

@@ -81,7 +81,7 @@ fn history_replays_a_program_without_its_code() {
 #[test]
 fn a_consumer_leaves_its_group_when_its_program_ends_but_not_when_it_crashes() {
     // A producer has the name `shop` already.
-    let crash = Input::Act(shore_sim::Action::Client("shop-2".into(), shore_sim::ClientAction::Vanish));
+    let crash = Input::Act(shore_sim::Action::Client("shop-2".into(), shore_sim::ClientAction::Vanish).into());
     for (input, members_left) in [(Input::EndProgram(PROGRAM), 0), (crash, 1)] {
         let (mut cluster, _) = run_consumer();
         cluster.input(input).unwrap();

@@ -66,26 +66,9 @@ pub fn ledger(world: &World) -> &Ledger {
 
 impl Watcher for Observer {
     fn prepare(&mut self, world: &World, input: &Input) {
-        if let Input::Act(action @ Action::InCluster(..)) = input {
-            let (side, action) = world.recipient(action);
-            return self.side_mut(side).prepare(world.side(side), &Input::Act(action.clone()));
-        }
-        if let Input::Act(Action::Cluster(ClusterAction::FailOver { .. })) = input {
-            for (side, world) in world.sides() {
-                self.side_mut(side).nodes.update(&world.snapshot(), world, true);
-            }
-        }
-        if let Input::Act(Action::Client(name, action)) = input {
-            self.applications.prepare(name, action, world);
-        }
-        if let Input::Act(Action::Zone(ZoneAction::Kill { zone })) = input {
-            for actor in world.actor_snapshots().filter(|actor| actor.zone.as_deref() == Some(zone)) {
-                self.applications.prepare(&actor.name, &ClientAction::Vanish, world);
-            }
-        }
-        if matches!(input, Input::Act(Action::Node(..) | Action::Zone(_))) {
-            // Save the node's view first, so that the page can show it while the node is down.
-            self.nodes.update(&world.snapshot(), world, true);
+        if let Input::Act(addressed) = input {
+            let side = if addressed.action.applies_to_one_cluster() { world.recipient(addressed) } else { Side::First };
+            self.side_mut(side).prepare_action(world.side(side), &addressed.action);
         }
     }
 
@@ -134,6 +117,27 @@ impl Watcher for Observer {
 }
 
 impl Observer {
+    /// Saves what an action on this observer's cluster is about to destroy.
+    fn prepare_action(&mut self, world: &World, action: &Action) {
+        if let Action::Cluster(ClusterAction::FailOver { .. }) = action {
+            for (side, world) in world.sides() {
+                self.side_mut(side).nodes.update(&world.snapshot(), world, true);
+            }
+        }
+        if let Action::Client(name, action) = action {
+            self.applications.prepare(name, action, world);
+        }
+        if let Action::Zone(ZoneAction::Kill { zone }) = action {
+            for actor in world.actor_snapshots().filter(|actor| actor.zone.as_deref() == Some(zone)) {
+                self.applications.prepare(&actor.name, &ClientAction::Vanish, world);
+            }
+        }
+        if matches!(action, Action::Node(..) | Action::Zone(_)) {
+            // Save the node's view first, so that the page can show it while the node is down.
+            self.nodes.update(&world.snapshot(), world, true);
+        }
+    }
+
     /// Creates an observer for a cluster that has restarted on its old disks.
     pub fn for_existing_cluster(world: &World) -> Self {
         let mut observer = Self { is_restored: true, ..Self::default() };

@@ -1,5 +1,7 @@
 //! Responds to the page's queries for data that is too large for the regular updates.
 
+use std::rc::Rc;
+
 use std::ops::ControlFlow;
 
 use bytes::Bytes;
@@ -73,7 +75,7 @@ pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromCluster {
             let graph = query.as_ref().map(|query| super::flow::capture(query, world, observer, recovered));
             Details::Flow(observer.applications.capture(world), graph)
         }
-        Query::Metrics(query) => Details::Metrics(charts(query, world, last_world, CHART_POINTS)),
+        Query::Metrics(query) => Details::Metrics(Rc::new(charts(query, world, last_world, CHART_POINTS))),
         Query::ZoneRates => Details::ZoneRates(super::zones::rates(world).into()),
         Query::MetricsFile(query) => {
             let name = format!("metrics-{}.csv", query.topic.as_deref().unwrap_or("all-topics"));
@@ -186,9 +188,9 @@ pub fn share(recording: Option<Recording>, brokers: i32, script: String) -> Shar
 /// Looks at the actions, which include the lines of terminals, and at the requests of programs.
 fn has_password(recording: &Recording) -> bool {
     let is_in_action = |action: &Action| mentions_password(action.to_string().as_bytes());
-    recording.initial_state.script.iter().any(|line| is_in_action(&line.action))
+    recording.initial_state.script.iter().any(|line| is_in_action(&line.addressed.action))
         || recording.inputs().any(|input| match input {
-            Input::Act(action) => is_in_action(action),
+            Input::Act(addressed) => is_in_action(&addressed.action),
             Input::Reports(_, reports) => {
                 reports.iter().any(|(_, report)| is_login(report)) || mentions_password(&reports.encode())
             }

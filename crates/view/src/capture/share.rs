@@ -1,8 +1,11 @@
 //! The script in a link to a cluster. It starts another cluster with the same topics, clients and faults.
 
 use shore_base::{Collect, Duration};
+use shore_broker::broker_config_default;
 use shore_history::faults::fault_actions;
-use shore_sim::{Action, AdminAction, ClientSpec, ClusterAction, Replicas, ScriptLine, Side, World, format_script};
+use shore_sim::{
+    Action, AddressedAction, AdminAction, ClientSpec, ClusterAction, Replicas, ScriptLine, Side, World, format_script,
+};
 
 use super::{Observer, security};
 use crate::message::{Partition, Topic};
@@ -13,16 +16,20 @@ const FAULT_DELAY: Duration = Duration::from_secs(5);
 /// Brokers restart when they get a rack.
 const RESTART_TIME: Duration = Duration::from_secs(10);
 
+const MIN_IN_SYNC: &str = "min.insync.replicas";
+
 /// Writes the script for a world. Its first line states its length, for [`is_truncated`].
 pub fn script(world: &World, observer: &Observer) -> String {
-    let racks = world.broker_config_actions().into_iter().map(|action| ScriptLine { at: Duration::ZERO, action });
-    let start = if racks.len() == 0 { Duration::ZERO } else { RESTART_TIME };
-    let actions = content_actions(world, observer).into_iter();
-    let configs = world.node_config_action().map(|action| ScriptLine { at: Duration::ZERO, action });
-    let set_up = configs.into_iter().chain(racks).chain(actions.map(|action| ScriptLine { at: start, action }));
-    let faults_of = |(side, own)| fault_actions(own).into_iter().map(move |action| world.address_to(side, action));
-    let faults = world.sides().flat_map(faults_of).map(|action| ScriptLine { at: start + FAULT_DELAY, action });
-    let script = format_script(&set_up.chain(faults).collect::<Vec<_>>());
+    let racks = world.broker_config_actions();
+    let start = if racks.is_empty() { Duration::ZERO } else { RESTART_TIME };
+    let of_nodes = world.node_config_action().into_iter().chain(racks);
+    let mut lines: Vec<_> = of_nodes.map(|action| ScriptLine::new(Duration::ZERO, action)).collect();
+    lines.extend(content_actions(world, observer).into_iter().map(|addressed| ScriptLine { at: start, addressed }));
+    for (side, own) in world.sides() {
+        let faults = fault_actions(own).into_iter().map(|action| world.address_to(side, action));
+        lines.extend(faults.map(|addressed| ScriptLine { at: start + FAULT_DELAY, addressed }));
+    }
+    let script = format_script(&lines);
     format!("# {} bytes\n{script}", script.len())
 }
 
@@ -32,17 +39,17 @@ pub fn broker_count(world: &World) -> i32 {
 }
 
 /// The actions that give a cluster with the same brokers the same topics, configs, ACLs and clients, and the same second
-/// cluster. The observer also knows the topics of a cluster that is down.
-pub fn content_actions(world: &World, observer: &Observer) -> Vec<Action> {
-    let mut actions = world.second_cluster_actions();
-    actions.extend(own_actions(world, observer));
+/// cluster. [`LEFT_OUT`](crate::message::LEFT_OUT) says what they lack. The observer also knows the topics of a cluster that is down.
+pub fn content_actions(world: &World, observer: &Observer) -> Vec<AddressedAction> {
+    let of_first = world.second_cluster_actions().into_iter().chain(own_actions(world, observer));
+    let mut actions: Vec<_> = of_first.map(AddressedAction::from).collect();
     if let Some(second) = world.second() {
         let of_second =
             second.broker_config_actions().into_iter().chain(own_actions(second, observer.side(Side::Second)));
         actions.extend(of_second.map(|action| world.address_to(Side::Second, action)));
     }
     let mirror_maker = world.mirror_properties().map(|config| ClusterAction::StartMirrorMaker { config });
-    actions.extend(mirror_maker.map(Action::Cluster));
+    actions.extend(mirror_maker.map(|action| Action::Cluster(action).into()));
     actions
 }
 
@@ -51,7 +58,7 @@ fn own_actions(world: &World, observer: &Observer) -> Vec<Action> {
     let is_mirror_maker = |action: &Action| matches!(action, Action::Add(ClientSpec::Worker(it)) if it.flow.is_some());
     let topics = screen.topics.iter().filter(|topic| !topic.internal).flat_map(|topic| topic_actions(topic));
     topics
-        .chain(group_config_actions(world))
+        .chain(config_actions(world))
         .chain(security::set_up_actions(world))
         .chain(world.client_actions().into_iter().filter(|action| !is_mirror_maker(action)))
         .chain(world.connect_actions())
@@ -64,10 +71,24 @@ pub fn is_truncated(script: &str) -> bool {
     declared.is_some_and(|(len, rest)| len.parse().is_ok_and(|len: usize| rest.len() < len))
 }
 
-fn group_config_actions(world: &World) -> impl Iterator<Item = Action> {
+/// The dynamic configs of the brokers, and the configs of groups.
+fn config_actions(world: &World) -> Vec<Action> {
     let newest = world.running_nodes().map(|node| node.view_with(false)).max_by_key(|view| view.metadata_end);
-    let configs = newest.into_iter().flat_map(|view| view.group_configs);
-    configs.map(|(group, config)| Action::Admin(AdminAction::ConfigureGroup { group, config, reset: Vec::new() }))
+    let Some(view) = newest else { return Vec::new() };
+    let mut actions = Vec::new();
+    // The controller of each new cluster copies its own value of this config to the defaults of all brokers.
+    let initial =
+        world.shared_node_configs().get(MIN_IN_SYNC).map(String::as_str).or(broker_config_default(MIN_IN_SYNC));
+    for (id, mut config) in view.broker_configs {
+        config.retain(|name, value| name != MIN_IN_SYNC || Some(value.as_str()) != initial);
+        if !config.is_empty() {
+            actions.push(AdminAction::ConfigureBrokers { broker: id.parse().ok(), config, reset: Vec::new() });
+        }
+    }
+    for (group, config) in view.group_configs {
+        actions.push(AdminAction::ConfigureGroup { group, config, reset: Vec::new() });
+    }
+    actions.into_iter().map(Action::Admin).collect()
 }
 
 /// Creates a topic with its replicas on the same brokers.

@@ -70,8 +70,8 @@ pub use self::metrics::{Chart, ChartUnit, Charts, MetricsQuery, Series};
 pub use self::node::{DiskState, Faults, MachineMetrics, Node, NodeState};
 pub use self::producer::{Producer, Transaction, TransactionStats};
 pub use self::query::{
-    BatchDetails, Config, Details, ExchangeDetails, Field, FrameDetails, PartitionDetails, ProducerState, Query,
-    RecordDetails, RecordRef, SegmentDetails, Share,
+    BatchDetails, Config, Details, ExchangeDetails, Field, FrameDetails, LEFT_OUT, PartitionDetails, ProducerState,
+    Query, RecordDetails, RecordRef, SegmentDetails, Share,
 };
 pub use self::rebalance::{CONSUMER_PROTOCOL, Lane, Rebalance, Span};
 pub use self::record_tape::{RecordTape, TapeCell, TapeQuery, TapeRecord};

@@ -111,7 +111,7 @@ pub enum Details {
     Converted(super::SchemaType, Result<Vec<u8>, String>),
     Security(Rc<SecurityPage>),
     GroupTimeline(Rc<super::GroupTimeline>),
-    Metrics(Charts),
+    Metrics(Rc<Charts>),
     Configs {
         topic: Option<Rc<str>>,
         configs: Vec<Config>,
@@ -244,3 +244,7 @@ pub struct Field {
     /// The field's position and length in the bytes.
     pub bytes: Option<(u32, u32)>,
 }
+
+/// What a set-up lacks of the cluster that it is from. A link, a comparison and a new run all say this.
+pub const LEFT_OUT: &str = "A set-up has no records, offsets, schemas, users, programs or terminal commands. \
+    If it was taken while all brokers were down, it also lacks ACLs, quotas, and the configs of brokers and groups.";

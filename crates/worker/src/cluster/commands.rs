@@ -7,7 +7,7 @@ use shore_history::timeline::{Input, Timeline};
 use shore_lesson::goal::Condition;
 use shore_page_model::protocol::{Command, FromWorker};
 use shore_sim::layout::Layout;
-use shore_sim::{Action, ActionId, ClockAction, Disk, DiskFault, DiskModel, ParseActionError, Side, TerminalAction};
+use shore_sim::{Action, ActionId, ClockAction, Disk, DiskFault, DiskModel, Side, TerminalAction};
 use shore_view::text;
 use shore_wasm_storage::browser::entropy;
 
@@ -19,7 +19,7 @@ const MAX_INVISIBLE_STEPS: usize = 500;
 impl Inner {
     pub(super) fn execute(&mut self, id: u32, command: Command) {
         let result = match command {
-            Command::Act(text) => self.act(&text),
+            Command::Act(action) => self.act(Action::clone(&action)),
             Command::Streams(application, command) => {
                 let result = self.execute_for_application(&application, &command);
                 self.handle_branch_change();
@@ -61,8 +61,8 @@ impl Inner {
         }
     }
 
-    pub(super) fn act(&mut self, text: &str) -> Result<Option<ActionId>, String> {
-        match text.parse().map_err(|error: ParseActionError| error.message)? {
+    pub(super) fn act(&mut self, action: Action) -> Result<Option<ActionId>, String> {
+        match action {
             Action::Clock(ClockAction::Pause) => {
                 self.is_paused = true;
                 self.until = None;
@@ -83,7 +83,7 @@ impl Inner {
             action => {
                 self.permit(&action)?;
                 let action = match action {
-                    Action::Terminal(TerminalAction::TestResult { .. }) => action,
+                    Action::Terminal(TerminalAction::TestResult { .. }) => action.into(),
                     action => self.timeline.world().address_to(self.side(), action),
                 };
                 self.leave_protected_past();

@@ -132,7 +132,7 @@ impl Inner {
     pub(super) fn apply_terminal_output(&mut self) {
         if self.timeline.is_at_end() {
             for action in std::mem::take(&mut self.programs.terminal_output) {
-                let _ = self.timeline.input(Input::Act(action));
+                let _ = self.timeline.input(Input::Act(action.into()));
             }
         }
     }

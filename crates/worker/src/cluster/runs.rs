@@ -6,11 +6,11 @@ use shore_experiment::project::{Journal, Obstacle};
 use shore_experiment::scenario::{Scenario, SetUp};
 use shore_history::rebuild::{Progress, Rebuild};
 use shore_history::recording::{InitialState, Recording};
-use shore_page_model::protocol::{FromWorker, ProjectCommand, ProjectUpdate, RunChoice};
+use shore_page_model::protocol::{FromWorker, ProjectCommand, ProjectDetails, ProjectUpdate, RunChoice, RunScenario};
 use shore_view::capture::history::EventMarks;
 use shore_view::capture::queries;
 use shore_view::capture::records::RecoveredLogs;
-use shore_view::message::{Details, decode};
+use shore_view::message::{Details, LEFT_OUT, decode};
 use shore_wasm_storage::browser::now_micros;
 
 use super::{Cluster, Inner, PageWatcher, new_timeline};
@@ -48,7 +48,9 @@ impl Cluster {
         inner.update_journal(true);
         let current = inner.timeline.branch_number();
         let message = match command {
-            ProjectCommand::ListRuns => FromWorker::Project(ProjectUpdate::Runs(inner.journal.summaries().into())),
+            ProjectCommand::ListRuns => {
+                FromWorker::ProjectDetails { id, details: ProjectDetails::Runs(inner.journal.summaries().into()) }
+            }
             ProjectCommand::ShareRun(run) => {
                 let set_up = Scenario::parse(&inner.journal.log(run))?.set_up;
                 let share = queries::share(inner.journal.recording(run), set_up.brokers, set_up.script());
@@ -57,7 +59,7 @@ impl Cluster {
             ProjectCommand::ReadScenario(number) => {
                 let stage = Scenario { set_up: inner.shown_set_up(), ..Scenario::default() }.to_string().into();
                 let run = inner.journal.log(number.unwrap_or(current)).into();
-                FromWorker::Project(ProjectUpdate::Scenario { stage, run, number })
+                FromWorker::ProjectDetails { id, details: ProjectDetails::Scenario(RunScenario { stage, run }) }
             }
             ProjectCommand::KeepComparison(bytes) => {
                 inner.journal.write(COMPARISON_FILE, bytes);
@@ -145,7 +147,8 @@ impl Inner {
             }
             RunChoice::Again(run) => {
                 let Scenario { set_up, steps, end } = Scenario::parse(&self.journal.log(run))?.of_run();
-                let actions: Vec<_> = steps.iter().map(|step| (Instant::ZERO + step.at, step.action())).collect();
+                let actions: Vec<_> =
+                    steps.iter().map(|step| (Instant::ZERO + step.at, step.addressed_action())).collect();
                 let end = if actions.is_empty() { Instant::ZERO } else { Instant::ZERO + end };
                 Recording::of_actions(start::initial_state_of(&set_up), actions, end, end)
             }
@@ -160,13 +163,13 @@ impl Inner {
         }
         let started = start::start_world(recording.initial_state.clone())?;
         let stored = if let RunChoice::Stored(run) = choice { Some(run) } else { None };
-        self.next_run = Some(NextRun { started, recording, stored });
+        self.next_run = Some(NextRun { started, recording, stored, is_from_set_up: choice == RunChoice::SameSetUp });
         Ok(None)
     }
 
     /// Replaces the timeline. This waits for the start of an iteration, because a failed write rolls the timeline back.
     pub(super) fn begin_next_run(&mut self) {
-        let Some(NextRun { started, recording, stored }) = self.next_run.take() else { return };
+        let Some(NextRun { started, recording, stored, is_from_set_up }) = self.next_run.take() else { return };
         self.update_journal(true);
         let number = self.journal.next_number();
         self.initial_state = started.initial_state;
@@ -182,7 +185,9 @@ impl Inner {
         self.replay = Some(recording).filter(Recording::has_history);
         self.handle_branch_change();
         if self.replay.is_none() {
-            self.respond(0, Ok(format!("Run {number} has started. The tab Runs has the earlier ones.")));
+            let mut notice = format!("Run {number} has started. The tab Runs has the earlier ones.");
+            notice.extend(is_from_set_up.then(|| format!(" {LEFT_OUT}")));
+            self.respond(0, Ok(notice));
         }
     }
 
@@ -265,6 +270,8 @@ pub(super) struct NextRun {
     recording: Recording,
     /// Its number, if it is a stored run.
     stored: Option<u32>,
+    /// It begins with the set-up of the stage.
+    is_from_set_up: bool,
 }
 
 fn start_rebuild(journal: &Journal) -> Option<Rebuilding> {

@@ -30,7 +30,7 @@ impl Inner {
             }
         }
         for action in applications.actions(id, command, self.shown_world()) {
-            self.act(&action.to_string())?;
+            self.act(action)?;
         }
         Ok(String::new())
     }

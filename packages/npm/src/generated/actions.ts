@@ -10,6 +10,8 @@ export interface Actions {
   alterConfigs(fields: { topic: string; config?: Readonly<Record<string, string | number | boolean>>; reset?: string[] }): Promise<void>;
   /** Like `alter-configs`, for a share group or a group with the consumer protocol. It need not exist yet. */
   configureGroup(fields: { group: string; config?: Readonly<Record<string, string | number | boolean>>; reset?: string[] }): Promise<void>;
+  /** Like `alter-configs`, for the dynamic configs of one broker. Without `broker`, for the defaults of all. */
+  configureBrokers(fields?: { broker?: number; config?: Readonly<Record<string, string | number | boolean>>; reset?: string[] }): Promise<void>;
   /** Adds partitions to a topic, so that it has `total` of them. */
   createPartitions(fields: { topic: string; total: number }): Promise<void>;
   /** Deletes all records before `offset`; -1 is the high watermark. */
@@ -220,6 +222,7 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string>>>>
   deleteTopic: { name: 'text' },
   alterConfigs: { topic: 'text', config: 'map', reset: 'text list' },
   configureGroup: { group: 'text', config: 'map', reset: 'text list' },
+  configureBrokers: { broker: 'number', config: 'map', reset: 'text list' },
   createPartitions: { topic: 'text', total: 'number' },
   deleteRecords: { topic: 'text', partition: 'number', offset: 'number' },
   reassign: { topic: 'text', partition: 'number', replicas: 'number list' },

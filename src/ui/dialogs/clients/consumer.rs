@@ -5,14 +5,16 @@ use std::rc::Rc;
 use shore_base::Duration;
 use shore_lesson::Control;
 use shore_page_model::state::App;
+use shore_sim::settings::Unit;
 use shore_sim::{
-    Action, Assignor, ClientSpec, CommitTime, ConsumerSpec, GroupAction, GroupProtocol, Isolation, OnError, Rate,
+    Action, Assignor, ClientSpec, CommitTime, ConsumerSpec, GroupAction, GroupProtocol, Isolation, OnError,
 };
 use shore_view::demo;
 use shore_view::message::{Group, GroupType, SchemaFormat};
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
+use super::settings::{read_settings, remaining_fields, setting_field};
 use super::{OFF, ON, locked_fields_in_group, select_field};
 use crate::ui::context::use_ui;
 use crate::ui::dialogs::frame::{Form, Frame, Input, OnSubmit, expert_settings};
@@ -114,12 +116,13 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
         OnSubmit::from(move |form: Form| {
             let group = form.trimmed("group");
             let fits_name = group == defaults.group || defaults.name.starts_with(&format!("{group}-"));
-            let consumer = ConsumerSpec {
+            let base = ConsumerSpec {
                 name: if fits_name { defaults.name.clone() } else { String::new() },
                 group,
                 topics: vec![form.text("topic")],
-                ..read_consumer(&form, &defaults)
+                ..defaults.clone()
             };
+            let consumer = read_consumer(&form, &base)?;
             let action = match form.text("members").parse() {
                 Ok(members @ 2..) => set_group(members, consumer),
                 _ => Action::add(consumer),
@@ -166,7 +169,7 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
 fn members_field(members: usize, min: &'static str) -> Html {
     html! {
         <label class="field"><span>{ "Members" }</span>
-            <Input kind="number" name="members" {min} max={GroupAction::MAX_MEMBERS.to_string()}
+            <Input kind="number" name="members" min={min.to_owned()} max={GroupAction::MAX_MEMBERS.to_string()}
                 value={members.to_string()} />
         </label>
     }
@@ -191,7 +194,7 @@ pub fn GroupSettings(props: &GroupSettingsProps) -> Html {
     let onsubmit = {
         let old = spec.clone();
         OnSubmit::from(move |form: Form| {
-            Some(set_group(form.text("members").parse().ok()?, read_consumer(&form, &old)).into())
+            Some(set_group(form.text("members").parse().ok()?, read_consumer(&form, &old)?).into())
         })
     };
     let has_differences = props.members.iter().any(|member| member.for_member("") != spec.for_member(""));
@@ -290,15 +293,11 @@ pub(super) fn common_consumer_fields(spec: &ConsumerSpec) -> Html {
         spec.commit_every.or(spec.auto_commit).map_or(DEFAULT_COMMIT_SECONDS, |interval| interval.as_secs());
     html! {
         <>
-            <label class="field"><span>{ "Time per record (ms)" }</span>
-                <Input kind="number" name="pace" min="0.1" max="1000000" step="any" placeholder="no time"
-                    value={time_per_record(spec)} />
-                <small>{ "The work of your application. With 20 ms, a member handles 50 records per second." }</small>
-            </label>
+            { setting_field(&spec.clone().into(), "time.per.record.ms") }
             <div class="pair" data-protocols="classic consumer">
                 { select_field("commit", "Commits offsets", &commits, commit) }
                 <label class="field commit-interval"><span>{ "Time between commits (s)" }</span>
-                    <Input kind="number" name="every" min="1" max="3600" value={commit_seconds.to_string()} />
+                    <Input unit={Unit::Seconds} name="every" min="1" max="3600" value={commit_seconds.to_string()} />
                 </label>
             </div>
         </>
@@ -308,7 +307,15 @@ pub(super) fn common_consumer_fields(spec: &ConsumerSpec) -> Html {
 /// The remaining settings of a consumer, except for its name, its group and its topic.
 pub(super) fn other_consumer_fields(spec: &ConsumerSpec, assignor_choices: &[&'static str]) -> Html {
     let assignor_choices: Vec<_> = assignor_choices.iter().map(|name| (*name, *name)).collect();
-    let isolation = ["read_uncommitted", "read_committed"].map(|name| (name, name));
+    let placed = [
+        "group.protocol",
+        "group.id",
+        "time.per.record.ms",
+        "auto.commit.interval.ms",
+        "isolation.level",
+        "partition.assignment.strategy",
+    ];
+    let client = spec.clone().into();
     let assignors = spec.assignors.iter().map(|assignor| assignor.name()).collect::<Vec<_>>().join(",");
     let error_policies = ERROR_POLICIES.map(|(name, _, text)| (name, text));
     let policy = ERROR_POLICIES.iter().find(|(_, policy, _)| *policy == spec.on_error).map_or("", |(name, ..)| name);
@@ -325,9 +332,7 @@ pub(super) fn other_consumer_fields(spec: &ConsumerSpec, assignor_choices: &[&'s
             <LoginFields login={spec.login.clone()} />
             // An empty schema field matters least, so it comes last.
             if spec.schema.is_some() { { schema.clone() } }
-            <div data-protocols="classic consumer">
-                { select_field("isolation", "Isolation level", &isolation, &spec.isolation.to_string()) }
-            </div>
+            { setting_field(&client, "isolation.level") }
             <div data-protocols="classic consumer">
                 { select_field("commit-on-revoke", "Rebalance listener", &listeners, listener) }
             </div>
@@ -339,74 +344,16 @@ pub(super) fn other_consumer_fields(spec: &ConsumerSpec, assignor_choices: &[&'s
             </div>
             { share_fields(spec) }
             <p class="small muted" data-protocols="classic consumer">
-                { "The dead letter topic of a topic such as orders is orders-dead. " }
-                { "Without a committed offset, this consumer follows auto.offset.reset=" }
-                { spec.reset.to_string() }{ "." }
+                { "The dead letter topic of a topic such as orders is orders-dead." }
             </p>
             <div data-protocols="classic">
                 { select_field("assignors", "Assignors", &assignor_choices, &assignors) }
                 <p class="small muted">{ "All members of a group need one assignor in common." }</p>
             </div>
-            <div class="pair" data-protocols="classic consumer">
-                <label class="field" data-protocols="classic"><span>{ "Session timeout (ms)" }</span>
-                    <Input kind="number" name="session-timeout" min="6000" max="1800000"
-                        value={spec.session_timeout.as_millis().to_string()} />
-                </label>
-                <label class="field"><span>{ "Instance id" }</span>
-                    <Input name="instance" placeholder="none" value={spec.instance_id.clone().unwrap_or_default()} />
-                </label>
-            </div>
-            <p class="small muted" data-protocols="classic consumer">
-                { "With an instance id of its own, the consumer is a static member: it can restart without a \
-                   rebalance." }
-            </p>
-            { fetch_fields(spec) }
+            { remaining_fields(&client, &placed) }
             if spec.schema.is_none() { { schema } }
         </>
     }
-}
-
-fn fetch_fields(spec: &ConsumerSpec) -> Html {
-    let racks = [(OFF, "none: it fetches from the leaders"), (ON, "its zone: it can fetch from followers")];
-    html! {
-        <div data-protocols="classic consumer">
-            { select_field("rack-aware", "client.rack", &racks, if spec.is_rack_aware { ON } else { OFF }) }
-            <div class="pair">
-                <label class="field"><span>{ "Fetch min bytes" }</span>
-                    <Input kind="number" name="fetch-min-bytes" min="1" max="52428800"
-                        value={spec.fetch_min_bytes.to_string()} />
-                </label>
-                <label class="field"><span>{ "Fetch max wait (ms)" }</span>
-                    <Input kind="number" name="fetch-max-wait" min="1" max="29999"
-                        value={spec.fetch_max_wait.as_millis().to_string()} />
-                </label>
-            </div>
-            <div class="pair">
-                <label class="field"><span>{ "Max poll records" }</span>
-                    <Input kind="number" name="max-poll-records" min="1" max="1000000" placeholder="automatic"
-                        value={spec.max_poll_records.map(|count| count.to_string()).unwrap_or_default()} />
-                </label>
-                <label class="field"><span>{ "Max poll interval (ms)" }</span>
-                    <Input kind="number" name="max-poll-interval" min="1" max="86400000"
-                        value={spec.max_poll_interval.as_millis().to_string()} />
-                </label>
-            </div>
-        </div>
-    }
-}
-
-/// The time for each record in milliseconds. Empty if the consumer has no limit.
-fn time_per_record(spec: &ConsumerSpec) -> String {
-    Some(spec.millis_per_record()).filter(|millis| *millis > 0.0).map(|millis| millis.to_string()).unwrap_or_default()
-}
-
-fn read_pace(form: &Form, old: &ConsumerSpec) -> Rate {
-    // The field shows a rounded time, which would change the pace.
-    if form.text("pace") == time_per_record(old) {
-        return old.pace;
-    }
-    let millis: f64 = form.text("pace").parse().unwrap_or(0.0);
-    ConsumerSpec::pace_for(Duration::from_micros((millis * 1_000.0).round() as u64))
 }
 
 const ERROR_POLICIES: [(&str, OnError, &str); 3] = [
@@ -416,18 +363,14 @@ const ERROR_POLICIES: [(&str, OnError, &str); 3] = [
 ];
 
 /// Reads the settings from the form, and takes the remaining ones from `old`.
-pub(super) fn read_consumer(form: &Form, old: &ConsumerSpec) -> ConsumerSpec {
-    let is_read_committed = form.text("isolation") == Isolation::ReadCommitted.to_string();
+pub(super) fn read_consumer(form: &Form, old: &ConsumerSpec) -> Option<ConsumerSpec> {
+    let ClientSpec::Consumer(spec) = read_settings(form, old.clone().into())? else { return None };
     let commit = form.text("commit");
     let commit_interval = Duration::from_secs(form.text("every").parse().unwrap_or(DEFAULT_COMMIT_SECONDS));
     let on_error = form.text("on-error");
-    ConsumerSpec {
-        protocol: find_protocol(&form.text("protocol")).unwrap_or(old.protocol),
+    Some(ConsumerSpec {
         is_manual: form.text("manual") == ON,
         fail_percent: form.text("fail-percent").parse().unwrap_or(0),
-        assignors: form.text("assignors").split(',').filter_map(Assignor::from_name).collect(),
-        isolation: if is_read_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted },
-        pace: read_pace(form, old),
         auto_commit: (commit == AT_INTERVALS).then_some(commit_interval),
         commit: match &*commit {
             BEFORE => Some(CommitTime::Before),
@@ -436,20 +379,13 @@ pub(super) fn read_consumer(form: &Form, old: &ConsumerSpec) -> ConsumerSpec {
         },
         commit_every: (commit == MANUALLY).then_some(commit_interval),
         commits_on_revoke: form.text("commit-on-revoke") == ON,
-        fetch_min_bytes: form.text("fetch-min-bytes").parse().unwrap_or(old.fetch_min_bytes),
-        fetch_max_wait: form.text("fetch-max-wait").parse().map_or(old.fetch_max_wait, Duration::from_millis),
-        is_rack_aware: form.text("rack-aware") == ON,
-        max_poll_records: form.text("max-poll-records").parse().ok(),
-        max_poll_interval: form.text("max-poll-interval").parse().map_or(old.max_poll_interval, Duration::from_millis),
         schema: form.optional("schema"),
         fails_on: form.optional("fails-on"),
-        session_timeout: form.text("session-timeout").parse().map_or(old.session_timeout, Duration::from_millis),
-        instance_id: form.optional("instance"),
         on_error: ERROR_POLICIES
             .iter()
             .find(|(name, ..)| *name == on_error)
             .map_or(old.on_error, |(_, policy, _)| *policy),
         login: read_login(form, &old.login),
-        ..old.clone()
-    }
+        ..spec
+    })
 }

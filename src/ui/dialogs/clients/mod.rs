@@ -2,6 +2,7 @@
 
 mod consumer;
 mod producer;
+mod settings;
 
 use std::rc::Rc;
 
@@ -34,8 +35,8 @@ pub fn ClientSettings(props: &SettingsProps) -> Html {
         let client = props.client.clone();
         OnSubmit::from(move |form: Form| {
             let changed = match &*client {
-                ClientSpec::Producer(old) => read_producer(&form, old).into(),
-                ClientSpec::Consumer(old) => read_consumer(&form, old).into(),
+                ClientSpec::Producer(old) => read_producer(&form, old)?.into(),
+                ClientSpec::Consumer(old) => read_consumer(&form, old)?.into(),
                 _ => return None,
             };
             Some(Action::Restart(changed).into())
@@ -109,16 +110,18 @@ pub(super) fn select_field(
     choices: &[(&'static str, &'static str)],
     selected: &str,
 ) -> Html {
+    html! { <label class="field"><span>{ label }</span>{ select(name, choices, selected) }</label> }
+}
+
+fn select(name: &'static str, choices: &[(&'static str, &'static str)], selected: &str) -> Html {
     // Without a selected option, the browser would show the one that Yew inserts first, which is the last.
     let is_known = choices.iter().any(|(value, _)| *value == selected);
     let selected = choices.first().filter(|_| !is_known).map_or(selected, |(value, _)| *value);
     html! {
-        <label class="field"><span>{ label }</span>
-            <select {name}>
-                { for choices.iter().map(|(value, text)| html! {
-                    <option key={*value} value={*value} selected={*value == selected}>{ *text }</option>
-                }) }
-            </select>
-        </label>
+        <select {name}>
+            { for choices.iter().map(|(value, text)| html! {
+                <option key={*value} value={*value} selected={*value == selected}>{ *text }</option>
+            }) }
+        </select>
     }
 }

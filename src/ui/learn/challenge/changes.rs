@@ -1,7 +1,8 @@
 //! The list of the learner's changes.
 
 use shore_lesson::challenge::{Change, CrashedClient, Difference, Setting};
-use shore_page_model::protocol::{Command, Start};
+use shore_page_model::protocol::Start;
+use shore_sim::Action;
 use shore_view::message::encode;
 use yew::prelude::*;
 
@@ -36,7 +37,8 @@ pub fn list(ui: &Ui, props: &Props) -> Html {
             <li>
                 <p><code>{ &client.name }</code>{ " has crashed here. Each test run starts it again." }</p>
                 <button class="button plain slim icon" aria-label={format!("Start {} again", client.name)}
-                    title="Start it again" onclick={ui.on_command(Command::Act(client.action.as_str().into()))}>
+                    title="Start it again"
+                    onclick={client.action.parse::<Action>().ok().map(|action| ui.on_command(action))}>
                     { icon(icons::PLAY) }
                 </button>
             </li>

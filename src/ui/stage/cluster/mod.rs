@@ -11,8 +11,8 @@ mod records;
 use std::rc::Rc;
 
 use shore_lesson::Control;
+use shore_page_model::state::Selection;
 use shore_page_model::state::summary::zones;
-use shore_page_model::state::{Selection, Tapes};
 use shore_sim::{Action, RestartAction};
 use shore_view::message::{Outage, Screen};
 use yew::prelude::*;
@@ -36,7 +36,8 @@ pub struct ClusterProps {
     pub selection: Option<Selection>,
     pub show_internal: bool,
     pub running: bool,
-    pub tapes: Tapes,
+    /// The key of the selected record. The row whose tape has that record sets it.
+    pub selected_key: UseStateHandle<Option<Rc<str>>>,
     /// The choice in the list of topics, if there is one. `screen` then lacks most other topics.
     pub listed_topic: Option<Rc<str>>,
     /// Changes when the clock jumps.

@@ -6,7 +6,7 @@ use shore_page_model::state::layout::overview;
 use shore_page_model::state::summary::replica::health;
 use shore_page_model::state::summary::topics::record_count;
 use shore_page_model::state::{Guide, Selection};
-use shore_view::message::{Node, Partition, Screen, TapeCell, Topic};
+use shore_view::message::{Node, Partition, Screen, Topic};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -99,25 +99,15 @@ pub fn partition_row(
     consumers.retain(|consumer| consumer.partition == index);
     let selection =
         props.selection.clone().filter(|selection| selection.partition().is_none_or(|at| at == (name, index)));
-    let tape = props.tapes.get(&(name.clone(), index)).cloned();
     let commits = overview::commits(screen, name, index);
     let share_groups: Vec<_> =
         screen.groups.iter().filter(|group| group.share_partition(name, index).is_some()).cloned().collect();
     let (_, status) = health(topic, partition);
-    let selected_key = selected_key(props, name);
+    let has_selection = props.selection.as_ref().and_then(Selection::topic) == Some(name);
+    let selected_key = (*props.selected_key).clone().filter(|_| has_selection);
     html! {
         <PartitionRow key={format!("{}-{index}", topic.id)} topic={name.clone()} partition={partition.clone()} {width}
-            {with_topic} {tape} {consumers} {commits} {status} {selection} {selected_key} {share_groups}
-            jumps={props.jumps} />
+            {with_topic} {consumers} {commits} {status} {selection} {selected_key} {share_groups}
+            set_selected_key={props.selected_key.setter()} jumps={props.jumps} />
     }
-}
-
-/// The key of the selected record, if it is on a tape of this topic.
-fn selected_key(props: &ClusterProps, name: &Rc<str>) -> Option<Rc<str>> {
-    let Some(Selection::Record { topic, partition, offset }) = &props.selection else { return None };
-    let tape = props.tapes.get(&(topic.clone(), *partition)).filter(|_| topic == name)?;
-    tape.cells.iter().find_map(|cell| match cell {
-        TapeCell::Record(record) if record.offset == *offset => record.text.key.clone(),
-        _ => None,
-    })
 }
