@@ -38,6 +38,9 @@ test('trunk serve shows the page, and builds it once after a change', async ({ p
     await reloaded;
     const after = await urls();
     assert.equal(after.core, before.core, 'an unchanged asset keeps its URL');
+    const core = await WebAssembly.compileStreaming(fetch(after.core));
+    const [names] = WebAssembly.Module.customSections(core, 'name');
+    assert.ok(names.byteLength < 1_000_000, 'only the functions that wasm-bindgen adds to the core have names');
     assert.match(await (await fetch(after.editor)).text(), /a new sample/);
     assert.equal((await fetch(before.editor)).status, 404);
     await waitForNewRecords(page);
