@@ -165,7 +165,8 @@ fn read_records(world: &World, topic: &str, selection: &Selection) -> Result<Htt
         ControlFlow::Continue(())
     });
     if is_damaged || !is_readable {
-        return Err(HttpResponse::error(500, &format!("The log of {topic}-{index} is damaged.")));
+        let problem = if is_damaged { "is damaged" } else { "cannot be read from its files" };
+        return Err(HttpResponse::error(500, &format!("The log of {topic}-{index} {problem}.")));
     }
     Ok(HttpResponse::json(&response))
 }

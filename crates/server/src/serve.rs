@@ -473,9 +473,9 @@ fn start_world(resources: &mut Resources, nodes: &[NodeConfig], attempt: u64) ->
     world.set_wall(clock::wall());
     // The cluster can have nodes in other processes.
     world.allow_peers();
+    world.set_host_files(resources.store.reader(resources.store_root.as_deref()));
     let mut live = resources.gives_advice.then(|| Live::start(&mut world));
     if let Some((live, address)) = live.as_mut().zip(resources.page_address.clone()) {
-        world.set_host_files(resources.store.reader(resources.store_root.as_deref()));
         live.enable_page(&mut world, address);
     }
     for node in nodes {

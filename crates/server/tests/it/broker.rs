@@ -48,6 +48,12 @@ impl Broker {
         outcome.trim_end().to_owned()
     }
 
+    /// The value of a `NAME=VALUE` in the ready line.
+    pub fn ready_value(&self, name: &str) -> &str {
+        let value = self.ready_line.split_whitespace().find_map(|word| word.strip_prefix(name)?.strip_prefix('='));
+        value.unwrap_or_else(|| panic!("{}", self.ready_line))
+    }
+
     pub fn connect(&self) -> Client {
         Client::connect(&self.address)
     }

@@ -1,5 +1,7 @@
 //! Clusters with several brokers.
 
+use std::io::{Read, Write};
+use std::net::TcpStream;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use shore_wire::messages::metadata_request::MetadataRequestTopic;
@@ -64,6 +66,30 @@ fn another_broker_takes_over_and_the_cluster_restarts_from_its_directory() {
     let (code, log) = start_and_fail(&["--data", directory.as_str(), "--brokers", "2"]);
     assert_eq!(code, Some(4));
     assert!(log.contains("has the files of broker 3, which is not started"), "{log}");
+}
+
+#[test]
+fn records_are_served_from_the_files_of_a_restarted_broker() {
+    let mut cluster = Broker::start(&["--brokers", "3", "--http", "0", "--http-auth", "a:b", "--actions", "-"]);
+    for action in [
+        "create-topic name=t partitions=1 replication=3",
+        "reassign topic=t partition=0 replicas=1",
+        "send topic=t value=tea",
+        "stop-node node=1",
+        "start-node node=1",
+    ] {
+        assert_eq!(cluster.act(action), "ok");
+    }
+    let response = wait_for(|| {
+        let mut http = TcpStream::connect(&cluster.ready_value("http")["http://".len()..]).unwrap();
+        let headers = "Host: localhost\r\nAuthorization: Basic YTpi\r\nConnection: close";
+        write!(http, "GET /records/t/0 HTTP/1.1\r\n{headers}\r\n\r\n").unwrap();
+        let mut response = String::new();
+        http.read_to_string(&mut response).unwrap();
+        let is_electing = response.starts_with("HTTP/1.1 503") || response.contains(r#""end":0"#);
+        (!is_electing).then_some(response)
+    });
+    assert!(response.contains(r#""value":"dGVh""#), "{response}");
 }
 
 #[test]

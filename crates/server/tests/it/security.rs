@@ -11,16 +11,11 @@ use crate::broker::{Broker, TempDir, start_and_fail};
 use crate::client::Client;
 
 /// The value of `NAME=` in the ready line.
-fn ready_value<'a>(broker: &'a Broker, name: &str) -> &'a str {
-    let value = broker.ready_line.split_whitespace().find_map(|word| word.strip_prefix(name)?.strip_prefix('='));
-    value.unwrap_or_else(|| panic!("{}", broker.ready_line))
-}
-
 /// Runs a tool with the broker's properties file, and more properties. Returns all its output, as an error if it fails.
 fn tool(broker: &Broker, line: &str, properties: &str) -> Result<String, String> {
     let directory = TempDir::new();
     let file = directory.path().join("client.properties");
-    fs::write(&file, fs::read_to_string(ready_value(broker, "command-config")).unwrap() + properties).unwrap();
+    fs::write(&file, fs::read_to_string(broker.ready_value("command-config")).unwrap() + properties).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_shore"));
     command.args(line.split(' ')).args(["--bootstrap-server", &broker.address, "--command-config"]).arg(file);
     let output = command.output().unwrap();
@@ -39,7 +34,7 @@ fn each_listener_has_its_own_ports_and_addresses() {
     let listeners = "listeners=PLAINTEXT://:9092,OTHER://127.0.0.1:9192";
     let protocols = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OTHER:PLAINTEXT";
     let broker = Broker::start(&["--brokers", "2", "--config", listeners, "--config", protocols]);
-    for addresses in [broker.ready_line.split(' ').nth(2).unwrap(), ready_value(&broker, "listener.OTHER")] {
+    for addresses in [broker.ready_line.split(' ').nth(2).unwrap(), broker.ready_value("listener.OTHER")] {
         let mut client = Client::connect(addresses.split(',').nth(1).unwrap());
         let mut metadata: MetadataResponse = client.call(12, &MetadataRequest::default());
         metadata.brokers.sort_by_key(|broker| broker.node_id);
@@ -58,17 +53,17 @@ fn records_pass_over_sasl_ssl_with_the_generated_settings() {
     assert_eq!(consumed.lines().filter(|line| line.len() == 600_000).count(), 4);
     assert_eq!(tool(&broker, "topics --list --topic t", "ssl.enabled.protocols=TLSv1.2").unwrap(), "t\n");
 
-    let mut registry = TcpStream::connect(&ready_value(&broker, "schema-registry")["http://".len()..]).unwrap();
+    let mut registry = TcpStream::connect(&broker.ready_value("schema-registry")["http://".len()..]).unwrap();
     registry.write_all(b"GET /subjects HTTP/1.1\r\n\r\n").unwrap();
     let mut status = [0; 12];
     registry.read_exact(&mut status).unwrap();
     assert_eq!(&status, b"HTTP/1.1 401");
-    assert!(ready_value(&broker, "http-auth").starts_with("shore:"));
+    assert!(broker.ready_value("http-auth").starts_with("shore:"));
 
     let mut plaintext = broker.connect();
     plaintext.send_request(12, &MetadataRequest::default());
     let _ = plaintext.socket.read_to_end(&mut Vec::new());
-    let properties = ready_value(&broker, "command-config").to_owned();
+    let properties = broker.ready_value("command-config").to_owned();
     let (_, log) = broker.stop();
     assert!(log.contains("the client does not speak TLS") && log.contains("sasl.password=PASSWORD"), "{log}");
     assert!(!log.contains("hunter2"), "{log}");
@@ -102,7 +97,7 @@ fn both_sides_verify_certificates() {
     assert_refused(&other, "", "an empty ssl.endpoint.identification.algorithm skips this check");
     tool(&other, "topics --list", "ssl.endpoint.identification.algorithm=").unwrap();
     assert_refused(&broker, &format!("ssl.truststore.location={alice}"), "the truststore needs the CA");
-    let of_other = fs::read_to_string(ready_value(&other, "command-config")).unwrap();
+    let of_other = fs::read_to_string(other.ready_value("command-config")).unwrap();
     let bob = of_other.lines().find(|line| line.starts_with("ssl.keystore.location")).unwrap();
     assert_refused(&broker, bob, "received fatal alert");
     other.stop();
