@@ -15,6 +15,7 @@ import {
   resume,
   rows,
   setSpeed,
+  sharedRoute,
   showTab,
   until,
   untilEqual,
@@ -58,6 +59,26 @@ test('Python is downloaded on its first use, and its consumer reads on the stage
   await hasOutput(page, /^\d 0 b'/);
   await button(group(page, 'python-consumer'), 'Consumer rdkafka').waitFor();
   await takePicture(page, 'python-consumer');
+});
+
+test('the records that a program has seen acknowledged are shown so, however it ends', { tag: '@long' }, async ({
+  page,
+}) => {
+  await openCode(page, sharedRoute(1, ['create-topic name=orders partitions=300']));
+  await showTab(page, 'Records');
+  await add(page, 'Python: producer (confluent-kafka)');
+  await press(page, 'Run');
+  await hasOutput(page, /^Finished$/);
+  const outcomes = async () => (await rows(page).allInnerTexts()).map((row) => /Acknowledged/.test(row) || row);
+  await untilEqual(outcomes, Array(3).fill(true), 'the outcomes');
+
+  await test.step('an exception, with more results than fit into one reply', async () => {
+    const sends = 'for index in range(300): producer.send("orders", b"many", partition=index)';
+    await run(page, `import kafka\nproducer = kafka.KafkaProducer()\n${sends}\nproducer.flush()\n1 / 0`);
+    await hasOutput(page, 'ZeroDivisionError');
+    await rows(page).filter({ hasText: 'many' }).first().waitFor();
+    await untilEqual(async () => new Set(await outcomes()), new Set([true]), 'the outcomes');
+  });
 });
 
 test('a challenge in Python shows the exception of the program first', async ({ page }) => {

@@ -29,7 +29,10 @@ export class Python {
     return this.#interpreter.check(name, source);
   }
 
-  /** Never settles if the program crashes. At its end, its clients drop their connections. */
+  /**
+   * Never settles if the program crashes. At the end of a service, its clients drop their connections. The clients of
+   * any other program stay open, so that the cluster can make its consumers leave their groups.
+   */
   async run(start: PythonStart, surroundings: Surroundings): Promise<PythonEnd> {
     this.#clusterTime = () => surroundings.host.wall;
     this.#lastReading = 0;
@@ -37,7 +40,7 @@ export class Python {
     try {
       return await this.#interpreter.run(host, start);
     } finally {
-      host.exit();
+      if (surroundings.process) host.exit();
     }
   }
 

@@ -11,6 +11,8 @@ export const post: (entry: Entry) => void = postMessage.bind(globalThis);
 const rateLimiter = new RateLimiter(ENTRIES_PER_SECOND);
 let entriesThisTick = 0;
 let droppedEntries = 0;
+let hasEnded = false;
+let postLast = post;
 
 /** An asynchronous error has no program line in its stack trace. This maps it to the stack trace of the failed call. */
 export const callSites = new WeakMap<Error, Error>();
@@ -53,6 +55,7 @@ export function replaceConsole(): void {
 
 export function printer(kind: Entry['kind']): (...values: unknown[]) => void {
   return (...values) => {
+    if (hasEnded) return;
     entriesThisTick += 1;
     if (entriesThisTick > ENTRIES_PER_TICK || !rateLimiter.take()) droppedEntries += 1;
     else post({ kind, text: formatValues(values), line: values.map(lineOf).find(Boolean) });
@@ -78,8 +81,15 @@ export function fail(error: unknown, line?: number): void {
 
 /** Sends the program's last entry, which makes the frame terminate the worker. */
 export function end(entry: Entry): void {
+  if (hasEnded) return;
+  hasEnded = true;
   finishTickOutput();
-  post(entry);
+  postLast(entry);
+}
+
+/** Makes `end` pass the last entry to this function, which has to post it. */
+export function deferEnd(handler: (last: Entry) => void): void {
+  postLast = handler;
 }
 
 export function finishTickOutput(): void {

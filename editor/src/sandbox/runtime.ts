@@ -15,7 +15,17 @@ import { upstashModule } from './upstash.js';
 import { kafkaNode } from './kafka-node/index.js';
 import { kafkaModule } from './kafka.js';
 import type { Start, Task } from './messages.js';
-import { end, fail, failOnUncaughtErrors, finishTickOutput, post, printer, replaceConsole } from './output.js';
+import {
+  deferEnd,
+  end,
+  fail,
+  failOnUncaughtErrors,
+  finishTickOutput,
+  post,
+  printer,
+  replaceConsole,
+} from './output.js';
+import { Replies } from './replies.js';
 import { provideRest } from './rest.js';
 import { loadRegistryClient } from './registry/index.js';
 import { hasTimers, replaceTimers, runTimers, sleep } from './timers.js';
@@ -71,8 +81,11 @@ function startOutsideSystem(systems: Task['systems']) {
 
 function followCluster(host: ClusterHost, main: () => Promise<void>): void {
   let state: 'new' | 'running' | 'returned' = 'new';
-  const reply = () => postMessage(host.use((cluster) => cluster.takeReports()));
+  const replies = new Replies(host);
+  deferEnd((last) => replies.end(last));
   addEventListener('message', async ({ data }) => {
+    replies.expect();
+    if (replies.hasEnded) return replies.send();
     const clusterMillis = host.use((cluster) => cluster.follow(data));
     await runTimers(clusterMillis, yieldToEventLoop);
     if (state === 'new') {
@@ -91,9 +104,9 @@ function followCluster(host: ClusterHost, main: () => Promise<void>): void {
       return;
     }
     finishTickOutput();
-    reply();
+    replies.send();
   });
-  reply();
+  replies.send();
 }
 
 /** Describes the cluster's listener, so that clients use their options `ssl` and `sasl` if it needs them. */
