@@ -392,6 +392,18 @@ fn a_producer_gives_up_after_its_delivery_timeout() {
 }
 
 #[test]
+fn a_producer_requests_metadata_for_a_partition_that_was_just_added() {
+    let script = [
+        ("create-topic name=t partitions=1", 1),
+        ("add-producer name=shop topic=t rate=0", 1),
+        ("send topic=t value=tea by=shop", 1),
+        ("create-partitions topic=t total=2", 1),
+        ("send topic=t partition=1 value=lamp by=shop", 1),
+    ];
+    assert_eq!(Cluster::run(1, &script).screen().producers[0].counts.acknowledged, 2);
+}
+
+#[test]
 fn a_producer_without_retries_fails_after_a_lost_response() {
     let script = [
         ("create-topic name=t partitions=1", 1),

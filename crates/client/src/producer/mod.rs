@@ -489,7 +489,11 @@ impl Producer {
                 }
                 None
             }
-            Err(queued) => Some(*queued),
+            Err(queued) => {
+                // The partition may be newer than the metadata.
+                network.refresh_metadata();
+                Some(*queued)
+            }
         }
     }
 
