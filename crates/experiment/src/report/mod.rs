@@ -90,24 +90,24 @@ impl Report {
 
     /// `link` reproduces the results.
     pub fn to_markdown(&self, link: Option<&str>) -> String {
-        let mut text = format!("### {}\n", self.title);
+        let mut text = format!("### {}\n", escape_markdown(&self.title));
         for (title, rows) in [("Set-up", &self.set_up), ("Faults and load", &self.steps)] {
             let _ = write!(text, "\n**{title}**\n\n");
             for (name, about) in rows {
-                let _ = writeln!(text, "- `{name}` {about}");
+                let _ = writeln!(text, "- {} {}", markdown_code(name), escape_markdown(about));
             }
             text.extend(rows.is_empty().then_some("- None\n"));
         }
         text.push('\n');
         for (index, row) in self.table.iter().enumerate() {
-            let cells: Vec<String> = row.iter().map(|cell| cell.replace('|', "\\|")).collect();
+            let cells: Vec<String> = row.iter().map(|cell| escape_markdown(cell)).collect();
             let _ = writeln!(text, "| {} |", cells.join(" | "));
             if index == 0 {
                 let _ = writeln!(text, "|{}", "---|".repeat(row.len()));
             }
         }
         for note in &self.notes {
-            let _ = write!(text, "\n{note}\n");
+            let _ = write!(text, "\n{}\n", escape_markdown(note));
         }
         text.extend(link.map(|link| format!("\n[Run this in kafka-shore]({link})\n")));
         text
@@ -261,4 +261,21 @@ fn wrap(text: &str, width: usize) -> Vec<String> {
 fn escape(text: &str) -> String {
     let visible: String = text.chars().filter(|ch| !ch.is_control()).collect();
     visible.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
+}
+
+/// Names come from links and files. They must not add HTML, images, links or table cells to the user's document.
+fn escape_markdown(text: &str) -> String {
+    let mut escaped = String::new();
+    for character in text.replace(char::is_control, " ").chars() {
+        if matches!(character, '\\' | '`' | '<' | '&' | '[' | ']' | '|') {
+            escaped.push('\\');
+        }
+        escaped.push(character);
+    }
+    escaped
+}
+
+/// A code span has no escapes, so this replaces the characters that would end it. It cannot be empty either.
+fn markdown_code(text: &str) -> String {
+    format!("`{:1}`", text.replace('`', "'").replace(char::is_control, " "))
 }

@@ -3,6 +3,7 @@
 use std::rc::Rc;
 
 use shore_experiment::compare::{Comparison, Measure, Results, completions, run};
+use shore_experiment::report::Report;
 use shore_experiment::scenario::Scenario;
 use shore_experiment::scenario::SetUp;
 use shore_view::examples::EXAMPLES;
@@ -177,6 +178,26 @@ fn a_report_has_the_scenario_the_figures_and_the_limits_of_the_model() {
     }
     assert!(markdown.contains("https://example.org/link"));
     assert!(!report.to_svg().contains("<Checkout>"));
+}
+
+#[test]
+fn markdown_shows_the_texts_of_a_link_literally() {
+    let markdown = |text: &str| {
+        let row = vec![(text.to_owned(), text.to_owned())];
+        let [title, cell, note] = [text; 3].map(str::to_owned);
+        let table = vec![vec![cell]];
+        Report { title, set_up: row.clone(), steps: row, table, plots: Vec::new(), notes: vec![note] }.to_markdown(None)
+    };
+    for (text, code, plain) in [
+        ("<img src=x> &lt;", "`<img src=x> &lt;`", r"\<img src=x> \&lt;"),
+        ("![a](//b)", "`![a](//b)`", r"!\[a\](//b)"),
+        ("`<b>\n\n\\<i>|", "`'<b>  \\<i>|`", r"\`\<b>  \\\<i>\|"),
+    ] {
+        let expected = markdown("TEXT").replace("`TEXT`", code).replace("TEXT", plain);
+        assert_eq!(markdown(text), expected);
+    }
+    // Two adjacent backticks would not close the code, but pair with later ones.
+    assert!(!markdown("").contains("``"));
 }
 
 #[test]
