@@ -69,7 +69,7 @@ final class ShoreBinary {
             String name = "shore-" + fingerprint.size() + "-" + Long.toHexString(fingerprint.crc()) + suffix;
             Path cache = home.resolve(".kafka-shore");
             Path program = preparePrivateDirectory(cache) ? cache.resolve(name) : temporaryPath(name);
-            if (!fingerprint.hasSizeOf(program)) {
+            if (!fingerprint.isRunnableCopy(program)) {
                 copyAtomically(resource, program, fingerprint);
             }
             return program;
@@ -119,7 +119,7 @@ final class ShoreBinary {
             Files.move(partial, program, StandardCopyOption.ATOMIC_MOVE);
         } catch (IOException error) {
             // Windows refuses to replace the program if another JVM was faster and already runs it.
-            if (!fingerprint.hasSizeOf(program)) {
+            if (!fingerprint.isRunnableCopy(program)) {
                 throw error;
             }
         } finally {
@@ -140,8 +140,9 @@ final class ShoreBinary {
             }
         }
 
-        boolean hasSizeOf(Path file) throws IOException {
-            return Files.isRegularFile(file) && Files.size(file) == size;
+        /** A cache that a CI system has restored can have lost its permissions. */
+        boolean isRunnableCopy(Path file) throws IOException {
+            return Files.isRegularFile(file) && Files.size(file) == size && Files.isExecutable(file);
         }
     }
 }

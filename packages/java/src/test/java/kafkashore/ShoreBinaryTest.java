@@ -49,6 +49,15 @@ class ShoreBinaryTest {
     }
 
     @Test
+    @DisabledOnOs(OS.WINDOWS)
+    void aCopyThatCannotBeExecutedIsReplaced() throws IOException {
+        URL resource = jarWith("program");
+        Path copy = ShoreBinary.extract(resource, home);
+        Files.setPosixFilePermissions(copy, PosixFilePermissions.fromString("rw-------"));
+        assertTrue(Files.isExecutable(ShoreBinary.extract(resource, home)));
+    }
+
+    @Test
     void concurrentExtractionsSeeOnlyTheWholeProgram() throws Exception {
         URL resource = jarWith("x".repeat(20_000_000));
         Callable<Long> extract = () -> Files.size(ShoreBinary.extract(resource, home));
