@@ -63,7 +63,7 @@ pub enum EventKind {
         is_of_user: bool,
     },
     /// The node closed a connection, or noticed that it has ended.
-    Closed { conn: ConnId, reason: String },
+    Closed { conn: ConnId, reason: String, is_by_client: bool },
     /// The connection broke. Messages in flight are lost.
     Dropped { conn: ConnId },
     /// A rule has hit a request of this client.

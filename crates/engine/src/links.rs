@@ -109,6 +109,8 @@ pub(crate) struct Link {
 }
 
 const MAX_BYTES_IN_TRANSIT: usize = 32 << 20;
+/// A shorter latency models a normal network, and is no fault.
+const SLOW_LATENCY: Duration = Duration::from_millis(100);
 
 /// Sender and receiver of messages.
 pub(crate) type Route = (Endpoint, Endpoint);
@@ -299,6 +301,14 @@ impl Links {
 
     pub fn is_cut(&self, route: Route) -> bool {
         self.cuts.contains(&route) || self.zones.separates(route)
+    }
+
+    /// Whether a link is cut or slow, or a rule blocks a connection.
+    pub fn has_fault(&self) -> bool {
+        let mut latencies = self.latencies.values().chain([&self.default]);
+        !self.cuts.is_empty()
+            || latencies.any(|(latency, jitter)| *latency + *jitter >= SLOW_LATENCY)
+            || self.conns.values().any(|connection| connection.interception.is_blocking())
     }
 
     /// Ends a cut and delivers the messages that were held back, as TCP retransmits lost packets.

@@ -74,6 +74,13 @@ enum Outcome {
     Close,
 }
 
+impl Interception {
+    /// Whether a rule keeps the connection's requests from the broker.
+    pub fn is_blocking(&self) -> bool {
+        self.is_silent || self.held.is_delayed()
+    }
+}
+
 impl Rule {
     /// Whether `fail-request` works with this API.
     pub fn supports_errors(api: ApiKey) -> bool {

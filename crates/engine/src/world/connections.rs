@@ -66,7 +66,8 @@ impl Engine {
         if !self.is_direct(conn) {
             self.close_client_side(conn);
         } else if let Some(connection) = self.links.remove(conn) {
-            self.recorder.add(self.now, || EventKind::Closed { conn, reason: "closed by the client".into() });
+            let reason = "closed by the client";
+            self.recorder.add(self.now, || EventKind::Closed { conn, reason: reason.into(), is_by_client: true });
             self.drive_node(connection.node, Input::Disconnected { conn });
         }
     }
@@ -197,7 +198,7 @@ impl Engine {
         let Some(connection) = self.links.get_mut(conn).filter(|connection| !connection.is_node_closed) else { return };
         connection.is_node_closed = true;
         connection.close_reason = Some(reason.clone());
-        self.recorder.add(self.now, || EventKind::Closed { conn, reason: reason.clone() });
+        self.recorder.add(self.now, || EventKind::Closed { conn, reason: reason.clone(), is_by_client: false });
         if self.is_direct(conn) {
             self.links.remove(conn);
             self.send_to_outside_client(WorldOutput::Close { conn, reason });
@@ -222,7 +223,8 @@ impl Engine {
         self.trace.record(self.now, EntryKind::Closed, &[0, conn.0], &[]);
         if !was_closed {
             let reason = if was_dropped { "the connection broke" } else { "closed by the client" };
-            self.recorder.add(self.now, || EventKind::Closed { conn, reason: reason.into() });
+            let is_by_client = !was_dropped;
+            self.recorder.add(self.now, || EventKind::Closed { conn, reason: reason.into(), is_by_client });
             self.drive_node(node, Input::Disconnected { conn });
         }
     }

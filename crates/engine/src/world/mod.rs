@@ -416,6 +416,12 @@ impl Engine {
         slot.model_disk()?.apply(op).map_err(|error| ActionError(error.to_string()))
     }
 
+    /// Whether a node is down, or a fault of a disk, a link or a connection is in effect.
+    pub fn has_lasting_fault(&self) -> bool {
+        let has_faulty_node = self.nodes.values().any(|slot| slot.is_down() || slot.disk_fault().is_some());
+        has_faulty_node || self.faulty_zone().is_some() || self.links.has_fault()
+    }
+
     /// The size of all files on modelled disks.
     pub fn file_bytes(&self) -> u64 {
         self.files().map(|(_, files)| files.size_bytes()).sum()

@@ -51,7 +51,7 @@ pub struct LiveClient {
     /// Set while it has no connections.
     pub closed_at: Option<Instant>,
     pub producing: Producing,
-    /// By topic and partition.
+    /// By topic and partition. Includes those of earlier runs, unlike [`Self::current_readings`].
     pub readings: BTreeMap<(Arc<str>, i32), Reading>,
     pub is_read_committed: bool,
     /// The groups in which it is a member or commits offsets.
@@ -66,6 +66,8 @@ pub struct LiveClient {
     /// Rises with each commit of one record in the middle of a fetch response, and falls with each other commit.
     /// So occasional ones do not add up.
     pub(super) early_commit_lead: u64,
+    /// How often it has gone back in any partition.
+    refetches: u64,
     /// The seconds in which it was active, oldest first.
     seconds: VecDeque<(u64, Activity)>,
 }
@@ -147,6 +149,8 @@ pub struct Reading {
     pub at: Instant,
     /// The connection of that response. Consumers that share a client id still have their own connections.
     pub(super) conn: Option<ConnId>,
+    /// The client itself has closed that connection, or its last one.
+    has_ended: bool,
     /// The last offset to which the client has gone back.
     pub refetch: Option<Refetch>,
     /// The offsets at which the last responses have begun. A client fetches ahead while it works on one.
@@ -160,7 +164,11 @@ pub struct Reading {
 pub struct Refetch {
     pub offset: i64,
     pub count: u32,
+    /// Those that have followed the previous one without a refetch in another partition.
+    pub lone_count: u32,
     pub last_at: Instant,
+    /// The position of the last one among all refetches of the client.
+    number: u64,
 }
 
 /// What a client has done in some time.
@@ -369,12 +377,15 @@ impl LiveLedger {
         }
     }
 
-    pub(super) fn close_connection(&mut self, now: Instant, conn: ConnId) {
+    pub(super) fn close_connection(&mut self, now: Instant, conn: ConnId, is_by_client: bool) {
         let Some(connection) = self.connections.remove(&conn) else { return };
         let Some(client) = connection.client.and_then(|number| self.clients.get_mut(&number)) else { return };
         client.connections -= 1;
         if client.connections == 0 {
             client.closed_at = Some(now);
+        }
+        for reading in client.readings.values_mut().filter(|_| is_by_client) {
+            reading.has_ended |= reading.conn == Some(conn) || client.connections == 0;
         }
         client.producing.connections -= u32::from(connection.appended_records > 0);
         if connection.is_dropped {
@@ -429,6 +440,13 @@ impl LiveClient {
         }
     }
 
+    /// The partitions that it reads, or has read in its last run if it has closed. All runs of a tool share its client
+    /// id, but not their topics.
+    pub fn current_readings(&self) -> impl Iterator<Item = (&(Arc<str>, i32), &Reading)> {
+        let is_of_last_run = |reading: &Reading| self.closed_at.is_some() && reading.at >= self.since;
+        self.readings.iter().filter(move |(_, reading)| !reading.has_ended || is_of_last_run(reading))
+    }
+
     /// A fetch does not name its group, so it can be attributed only if there is no choice.
     pub fn only_group(&self) -> Option<&Arc<str>> {
         self.groups.first().filter(|_| self.groups.len() == 1)
@@ -458,12 +476,19 @@ impl LiveClient {
             reading.first_offset = offsets.start;
         }
         if offsets.start < reading.position {
-            let earlier = reading.refetch.filter(|it| it.offset == offsets.start).map_or(0, |it| it.count);
-            reading.refetch = Some(Refetch { offset: offsets.start, count: earlier.saturating_add(1), last_at: now });
+            self.refetches += 1;
+            let mut refetch =
+                Refetch { offset: offsets.start, count: 1, lone_count: 0, last_at: now, number: self.refetches };
+            if let Some(earlier) = reading.refetch.filter(|it| it.offset == offsets.start) {
+                refetch.count = earlier.count.saturating_add(1);
+                refetch.lone_count = earlier.lone_count.saturating_add(u32::from(earlier.number + 1 == refetch.number));
+            }
+            reading.refetch = Some(refetch);
         }
         reading.starts.rotate_right(1);
         reading.starts[0] = offsets.start;
         reading.at = now;
+        reading.has_ended = false;
         reading.position = offsets.end;
         reading.records += records;
         reading

@@ -83,6 +83,8 @@ pub struct Departure {
     pub silent_since: Instant,
     /// When the next member has joined in its place.
     pub replaced_at: Option<Instant>,
+    /// The cause can be a fault of the cluster, and not the member.
+    pub follows_fault: bool,
 }
 
 /// Why a member has gone.
@@ -265,9 +267,11 @@ impl LiveLedger {
             RemovalReason::SessionTimeout | RemovalReason::SyncTimeout => DepartureKind::Stalled,
             RemovalReason::RebalanceTimeout => DepartureKind::PollTimeout,
         };
+        let follows_fault = self.follows_fault(now);
         let group = self.groups.get_mut(id)?;
         group.last_change = Some(format!("{} {}", member.client, kind.text()));
-        let departure = Departure { at: now, kind, silent_since: member.last_request.1, member, replaced_at: None };
+        let silent_since = member.last_request.1;
+        let departure = Departure { at: now, kind, silent_since, member, replaced_at: None, follows_fault };
         push_bounded(&mut group.departures, departure, MAX_DEPARTURES);
         Some(())
     }

@@ -61,8 +61,12 @@ pub struct LiveLedger {
     key_sample: KeySample,
     /// The offsets that take effect with the open transaction of a transactional id.
     transactional_commits: BTreeMap<String, Vec<Commit>>,
-    /// The newest transactions that a coordinator has aborted after their timeout, with their producer ids.
+    /// The newest transactions that a coordinator has aborted after their timeout, with their producer ids. Leaves out
+    /// those that follow a fault.
     pub timed_out_transactions: VecDeque<(Instant, Arc<str>, i64)>,
+    /// When the cluster has last failed its clients, by itself or by an injected fault. A fault of one client can block
+    /// the others of its service, so this does not tell the clients apart.
+    last_fault_at: Option<Instant>,
     /// The request that a broker is serving. The broker's next events are its effects.
     serving: Option<Request>,
     /// Whether the metrics include the lag and the ISRs, which only a page shows.
@@ -78,6 +82,10 @@ struct Request {
 }
 
 const MAX_TIMED_OUT_TRANSACTIONS: usize = 20;
+
+/// A timeout can expire this long after the fault that has caused it. The usual timeouts of sessions and transactions
+/// are not longer.
+const FAULT_AFTERMATH: Duration = Duration::from_secs(60);
 
 impl Request {
     fn decode<M: KafkaRequest>(&self) -> Option<M> {
@@ -108,6 +116,9 @@ impl Ledger {
         let now = engine.now();
         let Some(live) = &mut self.live else { return };
         live.forget_closed_clients(now);
+        if engine.has_lasting_fault() {
+            live.last_fault_at = Some(now);
+        }
         if !live.samples_gauges {
             return self.metrics.skip_sample(now);
         }
@@ -120,9 +131,22 @@ impl Ledger {
 }
 
 impl LiveLedger {
+    /// Whether the cluster has had a fault within this time before `now`.
+    pub fn has_recent_fault(&self, within: Duration, now: Instant) -> bool {
+        self.last_fault_at.is_some_and(|at| is_recent(at, within, now))
+    }
+
+    /// Whether a fault can be the cause of a timeout that expires now.
+    fn follows_fault(&self, now: Instant) -> bool {
+        self.has_recent_fault(FAULT_AFTERMATH, now)
+    }
+
     /// `ledger` has the parts that all ledgers share: the partitions, the metrics and the colours of keys.
     fn record_event(&mut self, ledger: &mut Ledger, engine: &Engine, event: &Event) {
         let now = event.at;
+        if is_fault(&event.kind) {
+            self.last_fault_at = Some(now);
+        }
         match &event.kind {
             EventKind::Connected { conn, from: None, host, is_of_user, .. } => {
                 // Within a world, each client has its own simulated address.
@@ -134,7 +158,7 @@ impl LiveLedger {
                 self.record_software(*conn, frame);
             }
             EventKind::Response { conn, frame } => self.record_response(ledger, now, *conn, frame),
-            EventKind::Closed { conn, .. } => self.close_connection(now, *conn),
+            EventKind::Closed { conn, is_by_client, .. } => self.close_connection(now, *conn, *is_by_client),
             EventKind::Dropped { conn } => self.mark_dropped(*conn),
             EventKind::Node { node, event } => self.record_node_event(ledger, engine, now, *node, event),
             _ => {}
@@ -265,11 +289,11 @@ impl LiveLedger {
             TxnEvent::StateChanged { transactional_id, to: TransactionState::CompleteAbort, .. } => {
                 self.transactional_commits.remove(&**transactional_id);
             }
-            TxnEvent::TimedOut { transactional_id, producer_id, .. } => {
+            TxnEvent::TimedOut { transactional_id, producer_id, .. } if !self.follows_fault(now) => {
                 let entry = (now, transactional_id.clone(), *producer_id);
                 push_bounded(&mut self.timed_out_transactions, entry, MAX_TIMED_OUT_TRANSACTIONS);
             }
-            TxnEvent::StateChanged { .. } | TxnEvent::Expired { .. } => {}
+            TxnEvent::StateChanged { .. } | TxnEvent::TimedOut { .. } | TxnEvent::Expired { .. } => {}
         }
     }
 
@@ -298,6 +322,17 @@ impl LiveLedger {
             group.committed.retain(|(name, _), _| **name != *topic);
         }
     }
+}
+
+fn is_fault(event: &EventKind) -> bool {
+    matches!(
+        event,
+        EventKind::RuleHit { .. }
+            | EventKind::Dropped { .. }
+            | EventKind::NodeKilled { .. }
+            | EventKind::NodeStopped { .. }
+            | EventKind::Node { event: NodeEvent::StoreFailed { .. } | NodeEvent::AccessDenied { .. }, .. }
+    )
 }
 
 /// Appends an entry, and drops the oldest one if there are too many.

@@ -29,7 +29,7 @@ pub(super) fn find_symptoms<'a>(scene: &Scene<'a>, symptoms: &mut Vec<Symptom<'a
     }
     for (id, group) in scene.live.groups() {
         symptoms.extend(repeated_rebalances(scene, id, group));
-        let unresolved = group.departures.iter().filter(|departure| is_unresolved(scene, departure));
+        let unresolved = own_departures(group).filter(|departure| is_unresolved(scene, departure));
         symptoms.extend(unresolved.filter_map(|departure| timeout(scene, id, departure)));
     }
     for (id, group, view) in settled_groups(scene) {
@@ -67,6 +67,11 @@ fn commit_per_record<'a>(scene: &Scene<'a>, client: &'a LiveClient) -> Option<Sy
     })
 }
 
+/// The departures that no fault of the cluster explains.
+fn own_departures(group: &LiveGroup) -> impl Iterator<Item = &Departure> {
+    group.departures.iter().filter(|departure| !departure.follows_fault)
+}
+
 /// A symptom whose evidence is the timeline of a group.
 fn of_group<'a>(check: Check, id: &'a str, client: &'a LiveClient) -> Symptom<'a> {
     let mut symptom = Symptom::of_client(check, client, &GROUP_APIS);
@@ -77,7 +82,7 @@ fn of_group<'a>(check: Check, id: &'a str, client: &'a LiveClient) -> Symptom<'a
 fn repeated_rebalances<'a>(scene: &Scene<'a>, id: &'a str, group: &LiveGroup) -> Option<Symptom<'a>> {
     let is_recent = |at| is_recent(at, INCIDENT_TIME, scene.now);
     let mut replaced: Vec<&Departure> = Vec::new();
-    for departure in group.departures.iter().filter(|it| is_recent(it.at) && it.replaced_at.is_some()) {
+    for departure in own_departures(group).filter(|it| is_recent(it.at) && it.replaced_at.is_some()) {
         // One restart of a service replaces all its members, so members that were gone together count once.
         if replaced.last().is_none_or(|last| last.replaced_at <= Some(departure.at)) {
             replaced.push(departure);

@@ -4,7 +4,8 @@
 //! the mistake now. A *finding* is a symptom over time: it stays when the mistake is gone, and is *resolved* then.
 //!
 //! A client with default settings that behaves well must get no finding. So each threshold is beyond what the defaults
-//! of any library can cause, even if that misses some mistakes.
+//! of any library can cause, even if that misses some mistakes. For the same reason, the checks of timeouts and
+//! progress do not count the time during a fault of the cluster.
 
 mod changes;
 mod checks;

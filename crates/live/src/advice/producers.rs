@@ -191,6 +191,9 @@ fn long_transactions<'a>(scene: &Scene<'a>, symptoms: &mut Vec<Symptom<'a>>) {
     for (_, id, producer_id) in timed_out {
         add(id, *producer_id, "timed out", format!("The coordinator aborted the transaction of {}.", shown(id)));
     }
+    if scene.live.has_recent_fault(LONG_TRANSACTION, scene.now) {
+        return;
+    }
     let transactions = scene.world.running_nodes().flat_map(|node| node.transactions());
     for open in transactions.filter(|transaction| transaction.state == TransactionState::Ongoing) {
         let millis = open.started.map_or(0, |started| scene.world.wall().as_millis() - started.as_millis());

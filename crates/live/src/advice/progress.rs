@@ -3,12 +3,13 @@
 //! A broker sees fetches and commits, but not the work between them. A record *waits* if a member has fetched it, and
 //! has not committed it yet. That is normal while the member works, so these checks first allow for the work.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use shore_base::{Collect, Duration, Instant};
 use shore_broker::group::{GroupView, MemberView};
-use shore_ledger::live::{LiveClient, Reading, is_recent};
+use shore_ledger::live::{LiveClient, Reading, Refetch, is_recent};
 use shore_view::capture::ledger;
 use shore_view::capture::live::shown;
 use shore_view::message::RecordAddress;
@@ -66,7 +67,7 @@ struct GroupProgress {
 
 type PartitionId = (Arc<str>, i32);
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 struct PartitionProgress {
     /// The committed offset, or else the offset at which a member has begun.
     offset: i64,
@@ -75,6 +76,8 @@ struct PartitionProgress {
     seen_at: Instant,
     /// There was a finding at `offset`. After a restart, the backlog behind it is then no excuse.
     was_stuck: bool,
+    /// It has reached `offset` with a record that the member had gone back to.
+    follows_retry: bool,
 }
 
 #[derive(Default)]
@@ -84,6 +87,8 @@ struct MemberProgress {
     wait: Option<(Instant, i64)>,
     /// The member has a finding now. Such a wait must not count as the group's usual time for its work.
     is_reported: bool,
+    /// When it has last committed a record that it had gone back to.
+    retry_ended_at: Option<Instant>,
 }
 
 struct LagSample {
@@ -105,6 +110,8 @@ struct Member<'a, 'v> {
     group: &'a str,
     client: &'a LiveClient,
     committed_records: i64,
+    /// It has gone back to one of those records before.
+    has_ended_retry: bool,
     lag: i64,
     waiting: Vec<Waiting<'v>>,
 }
@@ -125,6 +132,9 @@ impl Progress {
 impl GroupProgress {
     fn find_symptoms<'a>(&mut self, scene: &Scene<'a>, view: &GroupView, symptoms: &mut Vec<Symptom<'a>>) {
         self.members.retain(|id, _| view.members.iter().any(|member| member.member == *id));
+        if scene.live.has_recent_fault(MAX_CHECK_PAUSE, scene.now) {
+            self.restart_waits();
+        }
         let offsets = view.offsets.iter().map(|it| ((&*it.topic, it.partition), it.offset)).collect_map();
         let mut lag = 0;
         let mut last_member = None;
@@ -132,7 +142,9 @@ impl GroupProgress {
         for seen in &view.members {
             let Some(member) = self.observe(scene, view, &offsets, seen) else { continue };
             self.update_wait(scene.now, &seen.member, &member);
-            let symptom = fetches_again(scene, &member).or_else(|| self.overdue(scene, &seen.member, &member));
+            let retry_ended_at = self.members.get(&seen.member).and_then(|progress| progress.retry_ended_at);
+            let is_busy = retry_ended_at.is_some_and(|at| is_recent(at, STUCK_TIME, scene.now));
+            let symptom = fetches_again(scene, &member, is_busy).or_else(|| self.overdue(scene, &seen.member, &member));
             self.members.entry(seen.member.clone()).or_default().is_reported = symptom.is_some();
             if let Some(record) = symptom.as_ref().and_then(|symptom| symptom.record.as_ref()) {
                 let id = ((*record.topic).into(), record.partition);
@@ -152,6 +164,17 @@ impl GroupProgress {
         }
     }
 
+    /// A member can be waiting for the cluster, so the time until the end of a fault does not count.
+    fn restart_waits(&mut self) {
+        for partition in self.partitions.values_mut() {
+            partition.waited = Duration::ZERO;
+        }
+        for member in self.members.values_mut() {
+            member.wait = None;
+        }
+        self.lags.clear();
+    }
+
     /// `None` unless the member is connected.
     fn observe<'a: 'v, 'v>(
         &mut self,
@@ -163,7 +186,8 @@ impl GroupProgress {
         let (group, live_group) = scene.live.group_with_id(&view.group)?;
         let session = live_group.members.get(&seen.member).filter(|member| scene.live.is_connected(member))?;
         let client = scene.live.client(&session.client)?;
-        let mut member = Member { group, client, committed_records: 0, lag: 0, waiting: Vec::new() };
+        let mut member =
+            Member { group, client, committed_records: 0, has_ended_retry: false, lag: 0, waiting: Vec::new() };
         let shared_topics = topics_of_other_groups(scene, client, group);
         for id in seen.assignment.iter().filter(|(topic, _)| !is_retry_topic(topic)) {
             let name = (&*id.0, id.1);
@@ -172,7 +196,7 @@ impl GroupProgress {
             let reading = client.readings.get(id).filter(|it| it.at >= client.since && !shared_topics.contains(&id.0));
             let committed = offsets.get(&name).copied();
             let Some(offset) = committed.or(reading.map(|it| it.first_offset)) else { continue };
-            let moved = PartitionProgress { offset, waited: Duration::ZERO, seen_at: scene.now, was_stuck: false };
+            let moved = PartitionProgress { offset, seen_at: scene.now, ..PartitionProgress::default() };
             // A fast consumer can fetch and commit before the first check sees the partition.
             let first = PartitionProgress { offset: reading.map_or(offset, |it| it.first_offset), ..moved };
             let progress = self.partitions.entry(id.clone()).or_insert(first);
@@ -180,7 +204,10 @@ impl GroupProgress {
             member.committed_records += committed.map_or(0, |offset| lag(progress.offset) - lag(offset)).max(0);
             member.lag += lag(offset);
             if progress.offset != offset {
-                *progress = moved;
+                let refetch = reading.and_then(|reading| reading.refetch);
+                let follows_retry = refetch.is_some_and(|refetch| refetch.offset >= progress.offset);
+                member.has_ended_retry |= follows_retry;
+                *progress = PartitionProgress { follows_retry, ..moved };
             }
             let pause = scene.now.since(std::mem::replace(&mut progress.seen_at, scene.now));
             if let Some(reading) = reading.filter(|_| records > 0) {
@@ -193,6 +220,9 @@ impl GroupProgress {
 
     fn update_wait(&mut self, now: Instant, id: &Arc<str>, member: &Member<'_, '_>) {
         let progress = self.members.entry(id.clone()).or_default();
+        if member.has_ended_retry {
+            progress.retry_ended_at = Some(now);
+        }
         if member.committed_records > 0 {
             let wait = progress.wait.take().filter(|_| !progress.is_reported);
             let duration = wait.map_or(Duration::ZERO, |(since, _)| now.since(since));
@@ -262,11 +292,7 @@ impl GroupProgress {
         let name = shown(&client.name);
         let mut evidence =
             format!("{name} has fetched {fetched}, and has committed nothing for {}.", seconds(duration));
-        for other in member.waiting.iter().filter(|other| other.id != first.id).take(MAX_OTHER_SUSPECTS) {
-            let partition = text::partition(&other.id.0, other.id.1);
-            evidence +=
-                &format!(" The cause can also be near offset {} of {partition}.", format_number(other.progress.offset));
-        }
+        evidence += &describe_suspects(member.waiting.iter().filter(|other| other.id != first.id));
         Some(stuck(scene, member, (first.id, first.progress.offset), is_certain, &evidence))
     }
 
@@ -316,23 +342,41 @@ impl GroupProgress {
 }
 
 /// A member that goes back to the same record again and again, by a seek or by a restart.
-fn fetches_again<'a>(scene: &Scene<'a>, member: &Member<'a, '_>) -> Option<Symptom<'a>> {
+///
+/// After an error, Spring also seeks back in the partitions of the poll that it has not reached. So a record can be
+/// waiting for the retries in another partition, unless the member goes back to it alone. `is_busy` is true if the
+/// member has recently finished such retries.
+fn fetches_again<'a>(scene: &Scene<'a>, member: &Member<'a, '_>, is_busy: bool) -> Option<Symptom<'a>> {
+    let is_lone = |refetch: &Refetch| refetch.lone_count >= MIN_REFETCHES;
     let refetched = member.waiting.iter().filter_map(|waiting| Some((waiting, waiting.reading.refetch?)));
-    let overdue = refetched.filter(|(waiting, refetch)| {
+    let suspects = refetched.filter(|(waiting, refetch)| {
         let is_repeating = refetch.count >= MIN_REFETCHES && is_recent(refetch.last_at, STUCK_TIME, scene.now);
-        is_repeating && refetch.offset >= waiting.progress.offset && waiting.progress.waited >= STUCK_TIME
+        is_repeating && refetch.offset >= waiting.progress.offset && (is_lone(refetch) || !is_busy)
     });
-    // After an error, Spring also seeks back in the other partitions of the poll.
-    let (waiting, refetch) = overdue.max_by_key(|(_, refetch)| refetch.count)?;
+    // A partition whose retries have ended was not waiting for another, so the member handles it first.
+    let rank = |(waiting, refetch): &(&Waiting<'_>, Refetch)| {
+        Reverse((refetch.lone_count, waiting.progress.follows_retry, refetch.count))
+    };
+    let (waiting, refetch) = suspects.clone().min_by_key(rank).filter(|(it, _)| it.progress.waited >= STUCK_TIME)?;
+    let others = suspects.map(|(other, _)| other).filter(|other| other.id != waiting.id && !is_lone(&refetch));
+    let others = describe_suspects(others);
     let evidence = format!(
-        "{} has fetched this record {} times, and has not committed it for {}.",
+        "{} has fetched this record {} times, and has not committed it for {}.{others}",
         shown(&member.client.name),
         format_number(i64::from(refetch.count) + 1),
         seconds(waiting.progress.waited)
     );
     // A consumer that restarts goes back to its committed offset, which can be before the record that fails.
-    let is_certain = waiting.progress.offset < refetch.offset || !has_restarted(scene, member);
-    Some(stuck(scene, member, (waiting.id, refetch.offset), is_certain, &evidence))
+    let is_exact = waiting.progress.offset < refetch.offset || !has_restarted(scene, member);
+    Some(stuck(scene, member, (waiting.id, refetch.offset), is_exact && others.is_empty(), &evidence))
+}
+
+fn describe_suspects<'w>(others: impl Iterator<Item = &'w Waiting<'w>>) -> String {
+    let describe = |other: &Waiting<'_>| {
+        let partition = text::partition(&other.id.0, other.id.1);
+        format!(" The cause can also be near offset {} of {partition}.", format_number(other.progress.offset))
+    };
+    others.take(MAX_OTHER_SUSPECTS).map(describe).collect()
 }
 
 /// kafkajs commits what it has handled before it restarts, so its restarts do not count.

@@ -2,16 +2,23 @@
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use bytes::Bytes;
+use serde_json::Value;
 use shore_app::HttpRequest;
 use shore_base::{Duration, Random};
-use shore_client::{AnyClient, Consumer, ConsumerConfig, OffsetReset, Producer, ProducerConfig, Record};
+use shore_broker::is_internal_topic;
+use shore_client::{
+    AnyClient, Consumer, ConsumerConfig, OffsetReset, Producer, ProducerConfig, Record, TopicPartition,
+};
 use shore_live::{Address, Live, PAGE_SERVICE};
+use shore_page_model::state::summary::service;
 use shore_page_model::state::{App, Msg};
 use shore_sim::{ActorId, World};
 use shore_view::message::{Details, FromCluster, LiveRequest, LiveResponse, Query, ToBroker, decode, encode};
 
 use crate::Host;
 use crate::scenario::{Scenario, boot, choose};
+use crate::truth::Truth;
 
 /// The interval at which the services send and poll.
 const TICK: Duration = Duration::from_millis(250);
@@ -59,6 +66,19 @@ impl Broker {
             self.app = self.app.reduce(Msg::FromWorker(message.clone().into()));
         }
         messages
+    }
+
+    /// The offsets and the values, or else the body of an error.
+    fn get_records(&mut self, path: &str) -> Result<Vec<(i64, String)>, String> {
+        let headers = vec![("Host".to_owned(), "rest".to_owned())];
+        let request = HttpRequest { method: "GET".to_owned(), path: path.to_owned(), headers, body: Bytes::new() };
+        let body = self.live.serve(&mut self.world, &request).expect("a response").body;
+        let response: Value = serde_json::from_str(&body).expect("JSON");
+        let read = |record: &Value| {
+            let value = BASE64_STANDARD.decode(record["value"].as_str().unwrap_or_default()).expect("base64");
+            (record["offset"].as_i64().expect("an offset"), String::from_utf8_lossy(&value).into_owned())
+        };
+        Ok(response["records"].as_array().ok_or(body)?.iter().map(read).collect())
     }
 
     fn run_services(&mut self) {
@@ -141,5 +161,50 @@ impl Host for Broker {
         let response = self.exchange(ToBroker::Query { id: 1, query }).pop();
         let Some(FromCluster::Details { details, .. }) = response else { panic!("{response:?}") };
         *details
+    }
+
+    fn check_own_views(&mut self, truth: &Truth) -> Vec<String> {
+        let mut violations = Vec::new();
+        for ((topic, partition), log) in truth.logs.iter().filter(|((topic, _), _)| !is_internal_topic(topic)) {
+            let path = format!("/records/{topic}/{partition}?uncommitted=true");
+            let real: Vec<_> = log.records().filter(|(offset, _)| *offset < log.high_watermark).cloned().collect();
+            let served = self.get_records(&path);
+            if served.as_ref() != Ok(&real) {
+                violations.push(format!("{path} has {served:?}, but the truth is {real:?}"));
+            }
+        }
+        violations
+    }
+}
+
+#[test]
+fn a_client_id_is_shown_only_at_the_topics_that_its_current_run_reads() {
+    let mut broker = Broker::start(1);
+    for action in ["create-topic name=a", "create-topic name=b", "send topic=a value=1", "send topic=b value=2"] {
+        broker.act(action);
+        broker.advance(Duration::from_secs(1));
+    }
+    let read_topics = |broker: &mut Broker| -> Vec<String> {
+        broker.advance(Duration::from_secs(2));
+        let rows = service::rows(&broker.capture().1.screen);
+        rows.iter().filter(|row| !row.consumers.is_empty()).map(|row| row.name.to_string()).collect()
+    };
+    for topic in ["a", "b"] {
+        let now = broker.world.now();
+        let id = broker.world.open_client("console-consumer", |client| {
+            let config = ConsumerConfig { client, auto_offset_reset: OffsetReset::Earliest, ..Default::default() };
+            let mut consumer = Consumer::new(ConsumerConfig { group_id: None, auto_commit: None, ..config });
+            consumer.assign(now, &[TopicPartition::new(topic, 0)]);
+            AnyClient::Consumer(Box::new(consumer))
+        });
+        assert_eq!(read_topics(&mut broker), [topic]);
+        broker.act("rolling-restart");
+        broker.advance(Duration::from_secs(40));
+        assert_eq!(read_topics(&mut broker), [topic], "after a restart of the brokers");
+        broker.world.use_client(id, |client, clock| {
+            let AnyClient::Consumer(consumer) = client else { unreachable!() };
+            consumer.close(clock.now);
+        });
+        assert!(read_topics(&mut broker).iter().all(|read| read == topic));
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! - `scenario` chooses the actions and the faults of a seed.
 //! - `sandbox` and `broker` are the two hosts of a page: the simulator, with reloads, stored runs and rewinds, and a
-//!   broker with `--ui`. Both send their messages through the page's own state.
+//!   broker with `--ui`. Both send their messages through the page's own state. The broker also serves `/records`.
 //! - `truth` reads the segment files, and asks the brokers as an admin client would. It uses no view and no ledger.
 //! - `invariants` has what the screen must satisfy.
 //!
@@ -22,6 +22,7 @@ use shore_sim::World;
 use shore_view::message::{Details, Query};
 
 use self::scenario::Scenario;
+use self::truth::Truth;
 
 const GATE_SEEDS: Range<u64> = 0..4;
 const STEPS: usize = 40;
@@ -63,6 +64,10 @@ trait Host {
     fn capture(&mut self) -> (&World, &App);
     /// The response that the page gets to a query.
     fn query(&mut self, query: Query) -> Details;
+    /// The violations in what only this host offers.
+    fn check_own_views(&mut self, _truth: &Truth) -> Vec<String> {
+        Vec::new()
+    }
 }
 
 #[expect(clippy::disallowed_methods, reason = "the long run chooses its seeds")]
@@ -113,6 +118,8 @@ fn run<H: Host>(seed: u64) -> Result<(), String> {
 fn check(host: &mut impl Host) -> Vec<String> {
     let (world, app) = host.capture();
     let screen = app.screen.clone();
-    let truth = truth::Truth::read(world, &screen);
-    invariants::check(&screen, &truth, &mut |query| host.query(query))
+    let truth = Truth::read(world, &screen);
+    let mut violations = invariants::check(&screen, &truth, &mut |query| host.query(query));
+    violations.extend(host.check_own_views(&truth));
+    violations
 }

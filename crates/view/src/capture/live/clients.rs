@@ -42,7 +42,7 @@ pub fn add_to_screen(screen: &mut Screen, ledger: &Ledger, live: &LiveLedger, no
     };
     let reads_alone = |client: &live::LiveClient| {
         let was_member = client.groups.iter().any(|id| live.group(id).is_some_and(|it| !it.rebalances.is_empty()));
-        !client.readings.is_empty() && !is_member(client) && !was_member && has_own_card(client)
+        client.current_readings().next().is_some() && !is_member(client) && !was_member && has_own_card(client)
     };
     let readers = with_cards(live, now, reads_alone);
     if !readers.is_empty() {
@@ -236,7 +236,7 @@ fn add_lags(group: &mut Group, ledger: &Ledger, live: &LiveLedger) -> Vec<(Rc<st
     // A group that has lost its members before its first commit has no topics, but its clients have fetched some.
     let clients =
         live.clients().filter(|client| client.closed_at.is_none() && client.only_group().is_some_and(|it| **it == *id));
-    let fetched = clients.flat_map(|client| client.readings.keys()).map(|(topic, _)| Rc::from(&**topic));
+    let fetched = clients.flat_map(live::LiveClient::current_readings).map(|((topic, _), _)| Rc::from(&**topic));
     let topics = group.topics();
     let topics = if topics.is_empty() { fetched.collect_set().into_iter().collect() } else { topics };
     topics.into_iter().filter_map(topic_lag).collect()
@@ -244,7 +244,7 @@ fn add_lags(group: &mut Group, ledger: &Ledger, live: &LiveLedger) -> Vec<(Rc<st
 
 /// A consumer that assigns its partitions itself.
 fn reader(client: &live::LiveClient, ledger: &Ledger, now: Instant) -> Member {
-    let assignment = client.readings.iter().map(|((topic, partition), reading)| {
+    let assignment = client.current_readings().map(|((topic, partition), reading)| {
         let log = ledger.partition(topic, *partition);
         let position = reading.position;
         AssignedPartition {
