@@ -25,6 +25,7 @@ jobs:
           - examples
           - lessons
           - page
+          - user
           - challenges
           - programs
           - adapters

@@ -167,6 +167,19 @@ pub const LONG_RUN: &[Part] = &[
         run: || Run::line("cargo test --locked --test checker").env("SHORE_PAGE_SEEDS", "0..300").go(),
     },
     Part {
+        name: "user",
+        about: "In 16 runs, a random user combines the page's features in two tabs of Chromium, and loses nothing",
+        needs: &[setup::node, setup::wasm_target, setup::trunk, setup::wasm_bindgen, setup::chromium],
+        run: || {
+            page::build(Profile::Dev)?;
+            setup::npm_packages("tests/web")?;
+            Run::line(&format!("node {PLAYWRIGHT} --project gate random-user"))
+                .env("SHORE_PAGE", page::output_directory(Profile::Dev))
+                .env("SHORE_USER_SEEDS", "0..16")
+                .go()
+        },
+    },
+    Part {
         name: "challenges",
         about: "The reference solution of each challenge passes 200 runs",
         needs: &[],
