@@ -11,7 +11,9 @@ const SHORT_RUN = 'A.javascript.0 A.compare.0 A.file.0 B.learn.0 A.delete.0 B.re
 /** Shrunk runs that once failed. */
 const REGRESSIONS = {
   'a tab that shows Learn leaves a project that another tab has deleted': 'A.learn.0 B.delete.4 A.open.5',
-  "the records of Python's producer sample are shown as acknowledged": 'B.python.0',
+  'the records of the sample for confluent-kafka are shown as acknowledged': 'B.python.0',
+  'the records of the sample for kafka-python are shown as acknowledged': 'B.python.1',
+  'a tab that takes a project back shows the comparison of the other tab': 'A.compare.0 B.compare.0 A.rename.0',
 };
 
 if (SHORE_USER_STEPS) {

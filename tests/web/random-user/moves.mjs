@@ -37,7 +37,7 @@ export const MOVES = {
   learn: { weight: 4, play: showLearn, leavesFor: 'learn/' },
   reload: { weight: 3, play: reload },
   file: { weight: 2, play: saveAndOpenFile },
-  link: { weight: 2, play: followLink },
+  link: { weight: 2, play: (user, pick) => pick([followLink, followLink, followLinkToRun])(user, pick) },
   topic: { weight: 2, play: (user, pick) => createTopic(user, pick(user.project.clusters), pick([1, 2, 3])) },
   record: { weight: 2, play: sendRecord },
   producer: { weight: 1, play: (user, pick) => startProducer(user, pick(user.project.clusters), pick(CODECS)) },
@@ -137,8 +137,28 @@ async function followLink(user, pick) {
   await user.checkSetUp('A set-up survives a link', script);
   await user.checkCluster(linked);
   if (pick([true, false])) return user.addProject(linked, () => keep.click());
-  await user.page.goBack();
-  await keep.waitFor({ state: 'detached' });
+  await leaveLink(user);
+}
+
+async function followLinkToRun(user) {
+  const { page } = user;
+  await button(page.getByRole('banner'), 'Share').click();
+  await dialog(page).getByLabel('Link to a new cluster').waitFor();
+  const field = dialog(page).getByLabel('Link to this run');
+  // A long run has no link.
+  const link = (await field.isVisible()) && (await field.inputValue());
+  await user.closeDialog();
+  if (!link) return;
+  await page.goto(link);
+  await page.getByText(/^Replayed the run/).waitFor();
+  await user.checkCluster(user.project);
+  await leaveLink(user);
+}
+
+async function leaveLink(user) {
+  // A link has no way back to the Sandbox in the navigation.
+  await chooseInCluster(user.page, 'Discard, and go to my sandbox');
+  await button(user.page, 'Open in the sandbox').waitFor({ state: 'detached' });
   await user.enter();
 }
 

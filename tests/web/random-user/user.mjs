@@ -111,13 +111,18 @@ export class User {
     if (!(await toolbar(page).isVisible())) await follow(page, 'Sandbox');
     const state = page.getByRole('banner').getByText(/^(Running|Paused)$/);
     const takeOver = button(page, 'Take over');
-    await state.or(takeOver).waitFor();
-    if (await takeOver.isVisible()) await takeOver.click();
-    await state.waitFor();
+    const start = async () => {
+      await state.or(takeOver).waitFor();
+      if (await takeOver.isVisible()) await takeOver.click();
+      await state.or(takeOver).waitFor();
+    };
+    await start();
 
     const allowed = project?.isDeleted === false ? [project.name] : [DEFAULT_NAME, ...names(this.liveProjects)];
     let name;
     const readName = async () => {
+      // The cluster that has started can be that of the project that the tab is leaving.
+      await start();
       [name = 'a project without a name'] = await projectMenu(page).allInnerTexts();
       return allowed.includes(name) ? allowed : name;
     };
