@@ -145,7 +145,7 @@ def invalid(reason):
 
 
 def seconds(timeout):
-    """The library's timeouts are infinite if they are negative."""
+    """Returns None, which waits for ever, for a negative timeout."""
     return None if timeout is None or timeout < 0 else timeout
 
 

@@ -1,4 +1,4 @@
-//! Dialogs that create a topic, change its configs and add partitions.
+//! Dialogs that create a topic, change its configs, add partitions and reassign replicas.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;

@@ -95,7 +95,7 @@ fn item_buttons(ui: &Ui, app: &App) -> Vec<Html> {
     items.into_iter().map(button).collect()
 }
 
-/// The exceptions on the card of a group, which the figure hides.
+/// The name of a group with its counts of duplicated and reordered records, because the figure hides its card.
 fn group_label(group: &Group) -> String {
     let counts = [(group.handled_twice, "handled twice"), (group.out_of_order, "out of order")];
     let exceptions = counts.into_iter().filter(|(count, _)| *count > 0);

@@ -15,7 +15,7 @@ use shore_view::text;
 use super::{Comparison, LETTERS, MAX_DISK_BYTES, MAX_RECORDS};
 use crate::ExperimentError;
 use crate::import::TAB_RETENTION;
-use crate::scenario::{Leaders, PRODUCERS_START, Scenario, clock};
+use crate::scenario::{FaultedLeaders, PRODUCERS_START, Scenario, clock};
 
 /// 2026-01-01. Timestamps affect the sizes of batches, so every run begins at the same time.
 const WALL: WallTime = WallTime::from_millis(1_767_225_600_000);
@@ -154,7 +154,7 @@ fn play(mut scenario: Scenario, number: u32, on_second: &mut dyn FnMut()) -> Res
     for producer in producers {
         run.act(producer)?;
     }
-    let mut leaders = Leaders::default();
+    let mut leaders = FaultedLeaders::default();
     for step in &scenario.steps {
         run.advance(step.at)?;
         let done = leaders.resolve(step, &run.world).map_err(String::from).and_then(|action| run.act(action));

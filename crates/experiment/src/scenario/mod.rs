@@ -21,7 +21,7 @@ use shore_sim::{Action, ClusterAction, Value, parse_script};
 
 pub use self::run_log::RunLog;
 pub use self::set_up::{DISK_BYTES, SetUp, node_configs};
-pub use self::step::{Leaders, Step, suggestions};
+pub use self::step::{FaultedLeaders, Step, suggestions};
 use crate::{ExperimentError, MAX_BROKERS};
 
 /// The groups form before the producers start. Otherwise the first rebalance would cause the highest lag.

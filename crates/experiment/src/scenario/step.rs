@@ -1,7 +1,7 @@
 //! A timed action of a scenario.
 //!
 //! Variants can place their partitions differently, so a step can name a broker as `leader:orders-0`. That is the leader
-//! at the time of the step. A repair, such as `start-node`, means the broker that the fault with that name has hit.
+//! at the time of the step. In a repair, such as `start-node`, it is the broker that the earlier fault has hit.
 
 use shore_base::Duration;
 use shore_sim::{
@@ -198,9 +198,9 @@ fn span(time: Duration) -> String {
 
 /// The brokers that faults have hit as leaders, and that no step has repaired yet.
 #[derive(Default)]
-pub struct Leaders(Vec<(Side, String, i32)>);
+pub struct FaultedLeaders(Vec<(Side, String, i32)>);
 
-impl Leaders {
+impl FaultedLeaders {
     /// The action of a step that is due in this world.
     pub fn resolve(&mut self, step: &Step, world: &World) -> Result<AddressedAction, ExperimentError> {
         let action = step.action();
