@@ -94,6 +94,22 @@ test('a project keeps its second cluster and MirrorMaker after a reload', LONG, 
   await region(page, 'Cluster east').getByText('down', { exact: true }).waitFor();
 });
 
+test('a dialog closes when the Back button changes its cluster', LONG, async ({ page }) => {
+  const topics = ['create-topic name=orders partitions=1', 'create-topic name=orders partitions=1 cluster=west'];
+  await page.goto(sharedRoute(1, ['add-cluster brokers=1', ...topics]));
+  const choose = (name) => button(page.getByRole('group', { name: 'Cluster', exact: true }), name).click();
+  await choose('east');
+  await page.getByRole('link', { name: 'Topics', exact: true }).click();
+  await page.getByRole('link', { name: 'Cluster', exact: true }).click();
+  await choose('west');
+  await page.getByRole('link', { name: 'Topics', exact: true }).click();
+  await page.getByRole('link', { name: 'orders', exact: true }).click();
+  await button(page, 'Delete topic').click();
+  await dialog(page).getByText('Delete topic orders in west?').waitFor();
+  await page.evaluate(() => history.go(-3));
+  await waitForDialogClose(page);
+});
+
 test('the URL and the question before a deletion name the cluster', LONG, async ({ page }) => {
   const topics = ['create-topic name=orders partitions=1', 'create-topic name=orders partitions=2 cluster=west'];
   await page.goto(sharedRoute(1, ['add-cluster brokers=1', ...topics]));

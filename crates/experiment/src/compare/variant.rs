@@ -241,6 +241,10 @@ impl Assignment {
             for (name, partitions, replicas) in topics {
                 place_again(set_up, &name, partitions, replicas);
             }
+            // A request to a broker that does not exist would delay the set-up until it times out.
+            set_up.actions.retain(|action| {
+                !matches!(action, Action::Admin(AdminAction::ConfigureBrokers { broker: Some(id), .. }) if *id > brokers)
+            });
             set_up.brokers = brokers;
         }
         Ok(())

@@ -302,3 +302,11 @@ fn a_set_up_has_the_dynamic_configs_of_the_brokers() {
     assert!(error.contains("no record was written"), "{error}");
     run(&comparison, 1, 1, &mut || {}).expect("the variant overrides the dynamic config");
 }
+
+#[test]
+fn a_variant_with_fewer_brokers_drops_the_configs_of_the_others() {
+    let configs = "configure-brokers broker=2 config.message.max.bytes=9000\nconfigure-brokers broker=3 config.message.max.bytes=9000";
+    let comparison = Comparison::parse(&format!("# Variant: brokers=2\nshore-script 1\n{configs}")).unwrap();
+    let text = comparison.scenario_of(0).unwrap().to_string();
+    assert!(text.contains("broker=2") && !text.contains("broker=3"), "{text}");
+}

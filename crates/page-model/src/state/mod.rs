@@ -388,7 +388,13 @@ impl App {
         let was_open = !self.screen.nodes.is_empty();
         let had_clusters = self.screen.clusters.is_some();
         let was_running_forward = was_open && !delta.has_jumped;
+        let shown_side = |screen: &Screen| screen.clusters.as_ref().map(|both| both.shown).unwrap_or_default();
+        let old_side = shown_side(&self.screen);
         self.screen.apply(delta);
+        if shown_side(&self.screen) != old_side {
+            // The browser's Back button can change the cluster behind a dialog, whose action would then go there.
+            self.close_dialog();
+        }
         if !had_clusters && self.screen.clusters.is_some() {
             if was_running_forward && !self.is_comparing() {
                 self.view_choice.chosen = None;

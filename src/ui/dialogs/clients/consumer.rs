@@ -219,7 +219,7 @@ const AFTER: &str = "after";
 const NEVER: &str = "never";
 
 /// Kafka's default of `auto.commit.interval.ms`.
-const DEFAULT_COMMIT_SECONDS: u64 = 5;
+const DEFAULT_COMMIT_SECONDS: f64 = 5.0;
 
 const PROTOCOLS: [(&str, GroupProtocol, &str); 3] = [
     ("classic", GroupProtocol::Classic, "classic"),
@@ -290,14 +290,15 @@ pub(super) fn common_consumer_fields(spec: &ConsumerSpec) -> Html {
         (None, None) => NEVER,
     };
     let commit_seconds =
-        spec.commit_every.or(spec.auto_commit).map_or(DEFAULT_COMMIT_SECONDS, |interval| interval.as_secs());
+        spec.commit_every.or(spec.auto_commit).map_or(DEFAULT_COMMIT_SECONDS, |interval| interval.as_secs_f64());
     html! {
         <>
             { setting_field(&spec.clone().into(), "time.per.record.ms") }
             <div class="pair" data-protocols="classic consumer">
                 { select_field("commit", "Commits offsets", &commits, commit) }
                 <label class="field commit-interval"><span>{ "Time between commits (s)" }</span>
-                    <Input unit={Unit::Seconds} name="every" min="1" max="3600" value={commit_seconds.to_string()} />
+                    <Input unit={Unit::Seconds} name="every" min="0.001" max="3600" step="any"
+                        value={commit_seconds.to_string()} />
                 </label>
             </div>
         </>
@@ -366,7 +367,8 @@ const ERROR_POLICIES: [(&str, OnError, &str); 3] = [
 pub(super) fn read_consumer(form: &Form, old: &ConsumerSpec) -> Option<ConsumerSpec> {
     let ClientSpec::Consumer(spec) = read_settings(form, old.clone().into())? else { return None };
     let commit = form.text("commit");
-    let commit_interval = Duration::from_secs(form.text("every").parse().unwrap_or(DEFAULT_COMMIT_SECONDS));
+    let commit_seconds = form.text("every").parse().unwrap_or(DEFAULT_COMMIT_SECONDS);
+    let commit_interval = Duration::from_millis((commit_seconds * 1_000.0).round() as u64);
     let on_error = form.text("on-error");
     Some(ConsumerSpec {
         is_manual: form.text("manual") == ON,
