@@ -157,7 +157,7 @@ fn pick<T: Copy>(random: &mut Random, choices: &[T]) -> T {
 }
 
 fn act(world: &mut World, line: &str) {
-    world.act(line.parse().expect(line)).unwrap_or_else(|error| panic!("{line}: {error}"));
+    world.act_addressed(line.parse().expect(line)).unwrap_or_else(|error| panic!("{line}: {error}"));
 }
 
 fn advance(world: &mut World, second: u64, received: &mut Received) {

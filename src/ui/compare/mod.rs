@@ -111,7 +111,7 @@ pub async fn compare_run(ui: Ui, state: Rc<CompareState>, run: u32) {
     let dispatch = ui.dispatch.clone();
     ui.open(Dialog::Confirm(Question {
         title: "Delete the scenario of your comparison?",
-        text: "Compare has steps or a set-up that this run lacks. To keep them, cancel and duplicate the project first.",
+        text: "Compare has steps or a set-up that this run lacks. To keep them, duplicate the project first.",
         action: "Delete and replace",
         on_confirm: Rc::new(move || dispatch.dispatch(message.clone())),
     }));

@@ -245,7 +245,7 @@ pub struct InputProps {
     pub name: &'static str,
     #[prop_or("text")]
     pub kind: &'static str,
-    /// A time or a size, which also accepts other units, as in `1h`. `min`, `max` and `step` apply to it as to a number.
+    /// A time or a size, which also accepts other units, as in `1h`. `min`, `max` and `step` apply to it too.
     #[prop_or_default]
     pub unit: Option<Unit>,
     /// The initial value.

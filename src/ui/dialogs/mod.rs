@@ -171,13 +171,16 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
         Dialog::Step(choice) => html! {
             if let Some(comparison) = app.compare.comparison.clone() { <StepDialog {comparison} choice={*choice} /> }
         },
-        Dialog::ShareComparison => {
-            let comparison = app.compare.played.as_deref().or(app.compare.comparison.as_deref());
-            comparison.map(share_dialog).unwrap_or_default()
-        }
+        Dialog::ShareComparison => share_comparison(app),
         Dialog::Code(name) => super::code::dialog(app, name.as_deref()),
         Dialog::Help => html! { <Help /> },
     }
+}
+
+/// Before the first run there are no results, and the link has the comparison as it is being edited.
+fn share_comparison(app: &App) -> Html {
+    let comparison = app.compare.played.as_deref().or(app.compare.comparison.as_deref());
+    comparison.map(share_dialog).unwrap_or_default()
 }
 
 fn assign_racks(app: &App) -> Html {

@@ -133,6 +133,7 @@ impl Values {
         // A library without share consumers gets a consumer group.
         if spec.protocol == GroupProtocol::Share {
             values.add("auto.offset.reset", spec.reset.text());
+            values.push("fetch.max.wait.ms", spec.fetch_max_wait.as_millis().to_string(), false);
         }
         if spec.protocol != GroupProtocol::Classic {
             return values;

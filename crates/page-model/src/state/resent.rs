@@ -57,9 +57,9 @@ mod tests {
     fn screen(branch: u32, now_micros: u64) -> Screen {
         let parents = [(1, None), (2, Some((1, 5))), (3, Some((1, 20)))];
         let branches = parents.map(|(number, parent)| Branch { number, parent, end_micros: 30 }).into();
-        let mut screen = Screen::default();
-        screen.topics = vec![Rc::new(Topic { name: "dead".into(), ..Topic::default() })];
-        screen.history = Rc::new(History { branch, branches, ..History::default() });
+        let topics = vec![Rc::new(Topic { name: "dead".into(), ..Topic::default() })];
+        let history = Rc::new(History { branch, branches, ..History::default() });
+        let mut screen = Screen { topics, history, ..Screen::default() };
         screen.clock.now_micros = now_micros;
         screen
     }
