@@ -5,13 +5,14 @@ use std::rc::Rc;
 
 use shore_base::Collect;
 use shore_sim::{Action, AdminAction};
+use shore_view::message::{Details, Query};
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
 use super::configs::{ConfigRows, Row, next_number, rows};
 use super::frame::{Form, Frame, Input, OnSubmit};
 use super::{LoadedConfigs, use_preset};
-use crate::ui::context::use_configs;
+use crate::ui::context::{use_configs, use_query};
 
 #[derive(PartialEq, Properties)]
 pub struct NewTopicProps {
@@ -140,12 +141,14 @@ pub struct EditConfigsProps {
 
 #[component]
 pub fn EditConfigs(props: &EditConfigsProps) -> Html {
-    let configs = use_configs(Some(props.topic.clone()), ());
-    match configs {
-        Some(_) => html! { <ConfigsForm topic={props.topic.clone()} {configs} /> },
-        None => {
-            html! { <Frame title={format!("Configs of {}", props.topic)}><p class="muted">{ "Loading" }</p></Frame> }
-        }
+    let topic = props.topic.clone();
+    match use_query(Query::Configs { topic: Some(topic.clone()) }, ()).as_deref() {
+        // The form would replace a dialog that says "Loading", and take the focus a second time.
+        None => Html::default(),
+        Some(Details::Configs { configs, .. }) => html! { <ConfigsForm {topic} configs={Rc::new(configs.clone())} /> },
+        Some(_) => html! {
+            <Frame title={format!("Configs of {topic}")}><p>{ "No running broker knows this topic." }</p></Frame>
+        },
     }
 }
 
