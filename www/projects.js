@@ -16,7 +16,7 @@ const unsaved = new Map();
 /** Tells other tabs which store has changed. */
 let channel;
 let openStore;
-/** The store for a tab without any project. Until the tab has chosen it, it prefers one that another tab creates. */
+/** The store that a tab opens if no project exists. It is not used if another tab creates a project first. */
 let nextStore = FIRST;
 
 /** Reads all projects. Without IndexedDB there are none, and the worker reports that. */

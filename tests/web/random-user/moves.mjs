@@ -1,4 +1,4 @@
-// What the random user can do. A move starts on the stage of the tab's project, and updates the model.
+// The moves of the random user. A move starts on the stage of the tab's project, and updates the model.
 import { readFileSync } from 'node:fs';
 import { add, editor, pane, run, waitForOutput } from '../editor.mjs';
 import {

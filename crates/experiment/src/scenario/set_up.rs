@@ -46,7 +46,7 @@ pub struct SetUp {
     pub brokers: i32,
     /// The actions on this cluster. The first cluster also has those on both, such as `add-cluster`.
     pub actions: Vec<Action>,
-    /// The second cluster, which is a set-up as its world is a world.
+    /// The set-up of the second cluster. It is nested like the second world (docs/decisions/0005).
     pub second: Option<Box<Self>>,
 }
 
@@ -310,7 +310,7 @@ impl SetUp {
             rows.push((name.clone(), kind.to_owned()));
         }
         if let (Some((_, cluster, _)), Some(set_up)) = (second, &self.second) {
-            // Its first row is about its brokers, which are listed already.
+            // The first row of the second cluster describes its brokers, which are listed above.
             let parts = set_up.describe().into_iter().skip(1);
             rows.extend(parts.map(|(name, about)| (format!("{name} in {cluster}"), about)));
         }

@@ -59,7 +59,7 @@ impl Step {
         self.with_placeholders().expect("the constructors have checked the text")
     }
 
-    /// What the step does, in whichever cluster.
+    /// The action without the name of its cluster.
     pub fn action(&self) -> Action {
         self.addressed_action().action
     }

@@ -164,7 +164,7 @@ pub struct Reading {
 pub struct Refetch {
     pub offset: i64,
     pub count: u32,
-    /// Those that have followed the previous one without a refetch in another partition.
+    /// The number of refetches that followed the previous one with no refetch in another partition between them.
     pub lone_count: u32,
     pub last_at: Instant,
     /// The position of the last one among all refetches of the client.

@@ -57,7 +57,7 @@ use shore_view::message::{
 };
 use shore_view::thinning::thin_out;
 
-/// What several components need to know. Each change clones it, so its large parts are in an `Rc`. The result of a
+/// The state that components share. Each change clones it, so its large parts are in an `Rc`. The result of a
 /// query belongs to the component that has asked for it.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct App {
@@ -403,7 +403,7 @@ impl App {
             self.is_drawer_closed |= self.view() == View::BothClusters;
         }
         if self.view_choice.chosen.is_none() && self.view() == View::Overview {
-            // It must not disappear when a topic is deleted.
+            // The overview becomes the choice, so that deleting a topic does not close it.
             self.view_choice.choose(View::Overview);
             // The overview lists the findings, and needs the height.
             self.is_drawer_closed |= self.tab == Tab::Advice;

@@ -2,7 +2,7 @@
 
 use super::App;
 
-/// What the main region shows, unless the route leads to topics, schemas or security.
+/// A view of the main region. The pages for topics, schemas and security are routes instead.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum View {
     #[default]

@@ -11,7 +11,7 @@ use shore_engine::{AnyAction, Engine};
 use super::{Action, ONLY_ON_PAGE};
 use crate::world::{Side, World};
 
-/// What a script, a recording and a step of a scenario contain. Its text is that of the action, with `cluster=NAME`.
+/// An action and the cluster that it applies to. Its text is that of the action, followed by `cluster=NAME`.
 ///
 /// The address is beside the action and not one of its variants, so no `match` on an action can overlook it.
 #[derive(Clone, Debug, PartialEq)]

@@ -103,7 +103,7 @@ pub struct Setting {
     pub field: &'static str,
     pub label: &'static str,
     pub kind: Kind,
-    /// What an empty value means. `None` if a value is required.
+    /// The text that an empty field shows, such as "unlimited". `None` if a value is required.
     pub placeholder: Option<&'static str>,
     /// A sentence below its field in a dialog.
     pub hint: Option<&'static str>,

@@ -245,6 +245,6 @@ pub struct Field {
     pub bytes: Option<(u32, u32)>,
 }
 
-/// What a set-up lacks of the cluster that it is from. A link, a comparison and a new run all say this.
+/// The note on the parts of a cluster that a set-up omits. The Share dialog, Compare and a new run show it.
 pub const LEFT_OUT: &str = "A set-up has no records, offsets, schemas, users, programs or terminal commands. \
     If it was taken while all brokers were down, it also lacks ACLs, quotas, and the configs of brokers and groups.";
