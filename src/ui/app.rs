@@ -29,6 +29,7 @@ use super::motion::Motion;
 use super::not_running::NotRunning;
 use super::notices::{Announcer, Banners, Toast, replay_progress};
 use super::projects::{self, use_project_updates};
+use super::site::PageView;
 use super::url_query::{use_cluster_in_url, use_selection_in_url};
 use super::welcome::{self, Welcome};
 use super::worker_link::WorkerLink;
@@ -39,17 +40,6 @@ const MAX_ANNOUNCED: usize = 3;
 
 const PRICING_KEY: &str = "kafka-shore pricing";
 const FORMATS_KEY: &str = "kafka-shore formats";
-
-/// The part of the cluster that the page shows. Switching views does not affect the cluster.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub enum PageView {
-    #[default]
-    Cluster,
-    Topics,
-    Topic(AttrValue),
-    Schemas,
-    Security,
-}
 
 #[derive(PartialEq, Properties)]
 pub struct PageProps {

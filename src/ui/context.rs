@@ -170,8 +170,8 @@ pub fn use_query<T: PartialEq + 'static>(query: Query, dependency: T) -> Option<
 #[hook]
 pub fn use_configs<T: PartialEq + 'static>(topic: Option<Rc<str>>, dependency: T) -> Option<Rc<Vec<Config>>> {
     let details = use_query(Query::Configs { topic }, dependency);
-    let Details::Configs { configs, .. } = details.as_deref()? else { return None };
-    Some(Rc::new(configs.clone()))
+    let Details::Configs(configs) = details.as_deref()? else { return None };
+    Some(configs.clone())
 }
 
 /// Loads something from the worker for each new `input`. `None` until the result for the current one has arrived.

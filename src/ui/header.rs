@@ -7,13 +7,12 @@ use shore_page_model::state::{Dialog, Source, WorkerState};
 use shore_view::message::{Clock, LiveStatus, Outage};
 use yew::prelude::*;
 
-use super::app::PageView;
 use super::browser;
 use super::context::use_ui;
 use super::icons::{self, icon, logo};
 use super::live::{self, source};
-use super::router::{Link, url_of_file, use_current_route};
-use super::site::Route;
+use super::router::{Link, Location, url_of_file, url_of_route, use_current_location};
+use super::site::{PageView, Route};
 
 #[derive(PartialEq, Properties)]
 pub struct HeaderProps {
@@ -78,33 +77,32 @@ pub struct BarProps {
 /// The top bar with the site navigation.
 #[component]
 pub fn Bar(props: &BarProps) -> Html {
-    let current = use_current_route();
-    let view = current.view();
-    let is_learning = current.is_of_course();
+    let Location { route: current, view, .. } = use_current_location();
+    let is_learning = current.is_of_course() && view == PageView::Cluster;
     // The cluster of a link or a lesson exists only in memory, so the way back from its topics must not leave it.
-    let (cluster, cluster_name) = match current.clone().cluster() {
-        linked @ (Route::Shared { .. } | Route::Run { .. }) => (linked, "Cluster"),
-        lesson @ Route::Lesson { .. } if view != PageView::Cluster => (lesson, "Cluster"),
-        _ if source() == Source::Broker => (Route::Sandbox, "Cluster"),
-        _ => (Route::Sandbox, "Sandbox"),
+    let (cluster, cluster_name) = match current.cluster() {
+        Route::Sandbox if source() == Source::Broker => (Route::Sandbox, "Cluster"),
+        Route::Lesson { .. } if is_learning => (Route::Sandbox, "Sandbox"),
+        Route::Sandbox => (Route::Sandbox, "Sandbox"),
+        temporary => (temporary, "Cluster"),
     };
-    let mut routes = [
-        (cluster, cluster_name, !is_learning && view == PageView::Cluster),
-        (Route::Learn, "Learn", is_learning),
-        (current.clone().topics(), "Topics", matches!(view, PageView::Topics | PageView::Topic(_))),
-        (current.clone().schemas(), "Schemas", view == PageView::Schemas),
-        (current.security(), "Security", view == PageView::Security),
+    let mut links = [
+        (Some(cluster), PageView::Cluster, cluster_name, !is_learning && view == PageView::Cluster),
+        (Some(Route::Learn), PageView::Cluster, "Learn", is_learning),
+        (None, PageView::Topics, "Topics", matches!(view, PageView::Topics | PageView::Topic { .. })),
+        (None, PageView::Schemas, "Schemas", view == PageView::Schemas),
+        (None, PageView::Security, "Security", view == PageView::Security),
     ];
     if !source().runs_lessons() {
         // Learn leaves this cluster, so it comes last.
-        routes[1..].rotate_left(1);
+        links[1..].rotate_left(1);
     }
     html! {
         <header class="bar">
             <h1 class="brand">{ logo() }{ "kafka-shore" }</h1>
             <nav class="site-nav" aria-label="Main" hidden={browser::is_embedded()}>
-                { for routes.into_iter().map(|(route, name, is_current)| html! {
-                    <Link to={route} classes={classes!(is_current.then_some("here"))}>{ name }</Link>
+                { for links.into_iter().map(|(to, view, name, is_current)| html! {
+                    <Link {to} {view} classes={classes!(is_current.then_some("here"))}>{ name }</Link>
                 }) }
                 if browser::has_documentation() {
                     <a href={url_of_file("docs/")}>{ "Docs" }</a>
@@ -134,8 +132,9 @@ pub fn ThemeButton() -> Html {
 
 #[component]
 fn FullPageLink() -> Html {
-    let route = use_current_route();
-    html! { <a class="button plain" href={route.url()} target="_blank" rel="noopener">{ "Open in a new tab" }</a> }
+    let Location { route, view, .. } = use_current_location();
+    let href = url_of_route(&route.path_to(&view), false);
+    html! { <a class="button plain" {href} target="_blank" rel="noopener">{ "Open in a new tab" }</a> }
 }
 
 #[component]

@@ -8,12 +8,11 @@ use gloo::utils::window;
 use shore_base::Collect;
 use wasm_bindgen::prelude::*;
 use yew::prelude::*;
-use yew_router::Routable;
 
 use super::browser::to_js;
 use super::live::source;
 use super::projects;
-use super::site::Route;
+use super::site::{PageView, Route};
 use super::url_query::CLUSTER;
 
 #[wasm_bindgen(js_namespace = urls)]
@@ -39,6 +38,7 @@ pub type QueryParams = BTreeMap<String, String>;
 #[derive(Clone, PartialEq)]
 pub struct Location {
     pub route: Route,
+    pub view: PageView,
     /// The store of the tab's project. It is not a part of the URL.
     pub project: String,
     params: QueryParams,
@@ -46,8 +46,8 @@ pub struct Location {
 
 impl Location {
     pub fn current() -> Self {
-        let route = Route::recognize(&current_path()).unwrap_or(Route::Sandbox);
-        Self { route, project: projects::current(), params: current_params() }
+        let (route, view) = Route::parse(&current_path());
+        Self { route, view, project: projects::current(), params: current_params() }
     }
 }
 
@@ -71,8 +71,8 @@ pub fn use_location() -> Location {
 
 /// The component also renders again when the query parameters change.
 #[hook]
-pub fn use_current_route() -> Route {
-    use_context::<Location>().expect("the site provides the location").route
+pub fn use_current_location() -> Location {
+    use_context().expect("the site provides the location")
 }
 
 /// Whether a change of the URL adds an entry to the browser's history.
@@ -85,7 +85,11 @@ pub enum HistoryEntry {
 }
 
 pub fn navigate(route: &Route, entry: HistoryEntry) {
-    change_url(&route.to_path(), js_sys::Array::new().into(), entry == HistoryEntry::Replace);
+    navigate_to_view(route, &PageView::Cluster, entry);
+}
+
+pub fn navigate_to_view(route: &Route, view: &PageView, entry: HistoryEntry) {
+    change_url(&route.path_to(view), js_sys::Array::new().into(), entry == HistoryEntry::Replace);
 }
 
 pub fn current_params() -> QueryParams {
@@ -105,7 +109,11 @@ pub fn update_params(entry: HistoryEntry, change: impl FnOnce(&mut QueryParams))
 
 #[derive(PartialEq, Properties)]
 pub struct LinkProps {
-    pub to: Route,
+    /// By default, the page of the current cluster.
+    #[prop_or_default]
+    pub to: Option<Route>,
+    #[prop_or_default]
+    pub view: PageView,
     #[prop_or_default]
     pub classes: Classes,
     pub children: Html,
@@ -113,18 +121,18 @@ pub struct LinkProps {
 
 #[component]
 pub fn Link(props: &LinkProps) -> Html {
-    let current = use_current_route();
-    if !source().runs_lessons() && props.to.is_of_course() {
+    let current = use_current_location().route;
+    let route = props.to.clone().unwrap_or_else(|| current.clone().cluster());
+    if !source().runs_lessons() && route.is_of_course() {
         // The lessons need the simulator, and the visitor wants to come back to the running broker.
         return html! {
-            <a class={props.classes.clone()} href={props.to.url()} target="_blank" rel="noreferrer">
+            <a class={props.classes.clone()} href={route.url()} target="_blank" rel="noreferrer">
                 { props.children.clone() }
             </a>
         };
     }
-    let path = props.to.to_path();
-    let is_same_page = props.to.clone().cluster() == current.cluster();
-    let cluster = current_params().remove_entry(CLUSTER).filter(|_| is_same_page);
+    let path = route.path_to(&props.view);
+    let cluster = current_params().remove_entry(CLUSTER).filter(|_| route == current);
     let query = cluster.as_ref().map(|(key, name)| format!("?{key}={name}")).unwrap_or_default();
     let href = url_of_route(&format!("{path}{query}"), false);
     let onclick = move |event: MouseEvent| {

@@ -8,17 +8,17 @@ use shore_wire::compress::Codec;
 use yew::prelude::*;
 use yew_router::Routable;
 
-use super::app::{Page, PageView};
+use super::app::Page;
 use super::browser::{self, from_base64, to_base64};
 use super::learn::{Learn, LearnView};
 use super::live::source;
 use super::router::{Location, url_of_route, use_location};
 
+/// A page of the site. The path of a page with a cluster can continue with that of a [`PageView`].
 #[derive(Clone, Debug, PartialEq, Routable)]
 pub enum Route {
     /// The tab's project.
     #[at("/")]
-    #[not_found]
     Sandbox,
     #[at("/learn")]
     Learn,
@@ -38,139 +38,57 @@ pub enum Route {
     /// The name of a lesson, or `~` and its file in URL-safe base64.
     #[at("/learn/:name")]
     Lesson { name: String },
-    #[at("/learn/:name/topics")]
-    LessonTopics { name: String },
-    #[at("/learn/:name/topics/:topic")]
-    LessonTopic { name: String, topic: String },
-    #[at("/learn/:name/schemas")]
-    LessonSchemas { name: String },
-    #[at("/learn/:name/security")]
-    LessonSecurity { name: String },
-    #[at("/security")]
-    Security,
-    #[at("/schemas")]
-    Schemas,
+    /// A cluster from a shared link. The script is in URL-safe base64, and a long one is compressed.
+    #[at("/shared/:brokers/:script")]
+    Shared { brokers: i32, script: String },
+    /// A recorded run in URL-safe base64.
+    #[at("/run/:run")]
+    Run { run: String },
+}
+
+/// The part of a cluster that the page shows. Switching views does not affect the cluster.
+#[derive(Clone, Debug, Default, PartialEq, Routable)]
+pub enum PageView {
+    #[at("/")]
+    #[default]
+    Cluster,
     #[at("/topics")]
     Topics,
     #[at("/topics/:topic")]
     Topic { topic: String },
-    /// A cluster from a shared link. The script is in URL-safe base64, and a long one is compressed.
-    #[at("/shared/:brokers/:script")]
-    Shared { brokers: i32, script: String },
-    #[at("/shared/:brokers/:script/topics")]
-    SharedTopics { brokers: i32, script: String },
-    #[at("/shared/:brokers/:script/topics/:topic")]
-    SharedTopic { brokers: i32, script: String, topic: String },
-    #[at("/shared/:brokers/:script/schemas")]
-    SharedSchemas { brokers: i32, script: String },
-    #[at("/shared/:brokers/:script/security")]
-    SharedSecurity { brokers: i32, script: String },
-    /// A recorded run in URL-safe base64.
-    #[at("/run/:run")]
-    Run { run: String },
-    #[at("/run/:run/topics")]
-    RunTopics { run: String },
-    #[at("/run/:run/topics/:topic")]
-    RunTopic { run: String, topic: String },
-    #[at("/run/:run/schemas")]
-    RunSchemas { run: String },
-    #[at("/run/:run/security")]
-    RunSecurity { run: String },
+    #[at("/schemas")]
+    Schemas,
+    #[at("/security")]
+    Security,
 }
 
 impl Route {
-    /// The route that shows the brokers of the same cluster.
-    pub fn cluster(self) -> Self {
-        match self {
-            Self::Topics | Self::Topic { .. } | Self::Schemas | Self::Security => Self::Sandbox,
-            Self::LessonTopics { name }
-            | Self::LessonTopic { name, .. }
-            | Self::LessonSchemas { name }
-            | Self::LessonSecurity { name } => Self::Lesson { name },
-            Self::SharedTopics { brokers, script }
-            | Self::SharedTopic { brokers, script, .. }
-            | Self::SharedSchemas { brokers, script }
-            | Self::SharedSecurity { brokers, script } => Self::Shared { brokers, script },
-            Self::RunTopics { run }
-            | Self::RunTopic { run, .. }
-            | Self::RunSchemas { run }
-            | Self::RunSecurity { run } => Self::Run { run },
-            route => route,
+    /// Splits a path into its page and its view. An unknown path leads to the Sandbox.
+    pub fn parse(path: &str) -> (Self, PageView) {
+        // Each slash can begin the view, and the first slash of the path is also the route of the Sandbox.
+        let path = format!("{}/", path.trim_end_matches('/'));
+        let split = |(index, _): (usize, &str)| {
+            let route = Self::recognize(&path[..index.max(1)])?;
+            Some((route, PageView::recognize(&path[index..(path.len() - 1).max(index + 1)])?))
+        };
+        path.rmatch_indices('/').find_map(split).unwrap_or((Self::Sandbox, PageView::Cluster))
+    }
+
+    pub fn path_to(&self, view: &PageView) -> String {
+        match view {
+            PageView::Cluster => self.to_path(),
+            view => format!("{}{}", self.to_path().trim_end_matches('/'), view.to_path()),
         }
+    }
+
+    /// The page whose topics, schemas and security belong to this one. The pages of the course have no cluster.
+    pub fn cluster(self) -> Self {
+        if matches!(self, Self::Lesson { .. } | Self::Shared { .. } | Self::Run { .. }) { self } else { Self::Sandbox }
     }
 
     /// Whether the route is a part of the course.
     pub fn is_of_course(&self) -> bool {
-        matches!(
-            self,
-            Self::Learn
-                | Self::Glossary
-                | Self::Review { .. }
-                | Self::Practice
-                | Self::Recap
-                | Self::Write
-                | Self::Lesson { .. }
-        )
-    }
-
-    /// The topics of the same cluster.
-    pub fn topics(self) -> Self {
-        match self.cluster() {
-            Self::Lesson { name } => Self::LessonTopics { name },
-            Self::Shared { brokers, script } => Self::SharedTopics { brokers, script },
-            Self::Run { run } => Self::RunTopics { run },
-            _ => Self::Topics,
-        }
-    }
-
-    /// A topic of the same cluster.
-    pub fn topic(self, topic: &str) -> Self {
-        let topic = topic.to_owned();
-        match self.cluster() {
-            Self::Lesson { name } => Self::LessonTopic { name, topic },
-            Self::Shared { brokers, script } => Self::SharedTopic { brokers, script, topic },
-            Self::Run { run } => Self::RunTopic { run, topic },
-            _ => Self::Topic { topic },
-        }
-    }
-
-    /// The schemas of the same cluster.
-    pub fn schemas(self) -> Self {
-        match self.cluster() {
-            Self::Lesson { name } => Self::LessonSchemas { name },
-            Self::Shared { brokers, script } => Self::SharedSchemas { brokers, script },
-            Self::Run { run } => Self::RunSchemas { run },
-            _ => Self::Schemas,
-        }
-    }
-
-    /// The users, ACLs and quotas of the same cluster.
-    pub fn security(self) -> Self {
-        match self.cluster() {
-            Self::Lesson { name } => Self::LessonSecurity { name },
-            Self::Shared { brokers, script } => Self::SharedSecurity { brokers, script },
-            Self::Run { run } => Self::RunSecurity { run },
-            _ => Self::Security,
-        }
-    }
-
-    pub fn view(&self) -> PageView {
-        match self {
-            Self::Topics | Self::LessonTopics { .. } | Self::SharedTopics { .. } | Self::RunTopics { .. } => {
-                PageView::Topics
-            }
-            Self::Topic { topic }
-            | Self::LessonTopic { topic, .. }
-            | Self::SharedTopic { topic, .. }
-            | Self::RunTopic { topic, .. } => PageView::Topic(topic.clone().into()),
-            Self::Schemas | Self::LessonSchemas { .. } | Self::SharedSchemas { .. } | Self::RunSchemas { .. } => {
-                PageView::Schemas
-            }
-            Self::Security | Self::LessonSecurity { .. } | Self::SharedSecurity { .. } | Self::RunSecurity { .. } => {
-                PageView::Security
-            }
-            _ => PageView::Cluster,
-        }
+        !matches!(self, Self::Sandbox | Self::Shared { .. } | Self::Run { .. })
     }
 
     /// The route that starts a cluster with this script.
@@ -219,19 +137,18 @@ fn decode_script(encoded: &str) -> String {
 #[component]
 pub fn Site() -> Html {
     let location = use_location();
-    let content = page_of(location.route.clone(), &location.project);
+    let content = page_of(location.clone());
     html! { <ContextProvider<Location> context={location}>{ content }</ContextProvider<Location>> }
 }
 
 /// Only one cluster runs at a time. A lesson starts a new one, and the sandbox waits.
-fn page_of(route: Route, project: &str) -> Html {
-    let view = route.view();
-    let (key, start) = match route.cluster() {
+fn page_of(Location { route, view, project, .. }: Location) -> Html {
+    let (key, start) = match route {
         _ if source() == Source::Broker => ("live".to_owned(), Start::Live),
         Route::Sandbox if browser::is_embedded() => {
             ("sandbox".to_owned(), Start::Shared { brokers: 3, script: format_script(&demo::script()).into() })
         }
-        Route::Sandbox => (project.to_owned(), Start::Stored),
+        Route::Sandbox => (project, Start::Stored),
         Route::Shared { brokers, script } => {
             (format!("{brokers}/{script}"), Start::Shared { brokers, script: decode_script(&script).into() })
         }
@@ -245,7 +162,7 @@ fn page_of(route: Route, project: &str) -> Html {
         Route::Recap => return html! { <Learn view={LearnView::Recap} /> },
         Route::Practice => return html! { <Learn view={LearnView::Practice} /> },
         Route::Write => return html! { <Learn view={LearnView::Editor} /> },
-        _ => return html! { <Learn view={LearnView::Index} /> },
+        Route::Learn => return html! { <Learn view={LearnView::Index} /> },
     };
     // The cluster continues to run while the key stays the same.
     html! { <Page {key} {start} {view} /> }

@@ -6,7 +6,7 @@ use shore_sim::Side;
 use yew::prelude::*;
 
 use super::context::Ui;
-use super::router::{HistoryEntry, current_params, update_params, use_current_route};
+use super::router::{HistoryEntry, current_params, update_params, use_current_location};
 
 const SELECTED: &str = "selected";
 /// The links between the views of a cluster keep this parameter.
@@ -26,7 +26,7 @@ pub fn show_cluster(ui: &Ui, side: Side, name: &str) {
 #[hook]
 pub fn use_cluster_in_url(ui: &Ui, app: &App) {
     // Renders again when the URL changes.
-    use_current_route();
+    use_current_location();
     let sides = app.screen.clusters.as_ref().and_then(|clusters| {
         let name = current_params().remove(CLUSTER)?;
         let wanted = Side::BOTH.into_iter().find(|side| *clusters.site(*side).name == name)?;
@@ -44,7 +44,7 @@ pub fn use_cluster_in_url(ui: &Ui, app: &App) {
 #[hook]
 pub fn use_selection_in_url(ui: &Ui, app: &App) {
     // Renders again when the URL changes.
-    use_current_route();
+    use_current_location();
     // The last selection on which the page and the URL agreed.
     let synced = use_mut_ref(|| None::<String>);
     let selected = app.selection.as_ref().and_then(Selection::to_url_param);

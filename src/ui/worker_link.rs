@@ -223,7 +223,7 @@ impl WorkerLink {
         id
     }
 
-    /// Like [`Self::query`], but the result goes to the caller, and not to the page's state.
+    /// Sends a query, and waits for its result.
     pub async fn ask(&self, query: Query) -> Result<Details, String> {
         self.details_of(self.query(query)).await
     }

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use shore_page_model::state::{App, Tab, View, WorkerState};
 use yew::prelude::*;
 
-use super::app::{PageProps, PageView};
+use super::app::PageProps;
 use super::compare::CompareView;
 use super::context::Ui;
 use super::drawer::Drawer;
@@ -20,6 +20,7 @@ use super::motion::Motion;
 use super::panel::Panel;
 use super::schemas::schemas;
 use super::security::security;
+use super::site::PageView;
 use super::stage::{Stage, rolling_restart};
 use super::time::TimeBar;
 use super::toolbar::toolbar;
@@ -106,7 +107,7 @@ fn main_region(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
         }
         PageView::Cluster => ("Cluster", "stage-region", stage(ui, props, app, motion)),
         PageView::Topics => ("Topics", "topics-region", topics(app, None)),
-        PageView::Topic(name) => ("Topics", "topics-region", topics(app, Some(name))),
+        PageView::Topic { topic } => ("Topics", "topics-region", topics(app, Some(topic))),
         PageView::Schemas => ("Schemas", "topics-region", schemas(app, None)),
         PageView::Security => ("Security", "topics-region", security(app, None)),
     };

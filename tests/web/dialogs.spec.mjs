@@ -136,3 +136,11 @@ test('fields for times and sizes accept units', { tag: '@long' }, async ({ page 
   await linger.fill('2h');
   await untilEqual(() => linger.evaluate((input) => input.validationMessage), 'The maximum is 3600000 ms.');
 });
+
+test('a new member of a group subscribes to all its topics', { tag: '@long' }, async ({ page }) => {
+  const topics = ['create-topic name=orders', 'create-topic name=refunds'];
+  await page.goto(sharedRoute(1, [...topics, 'add-consumer name=billing-1 group=billing topics=orders,refunds']));
+  await page.getByRole('button', { name: 'Consumer billing-1' }).waitFor();
+  await chooseInAdd(page, 'Consumer');
+  await dialog(page).getByText('orders|refunds').waitFor();
+});

@@ -230,8 +230,8 @@ test('clients restart with new settings', { tag: '@long' }, async ({ page }) => 
   await waitForDialogClose(page);
   const shown = { 'Request timeout': '2.0', 'Delivery timeout': '9.0', Retries: '3', 'Requests in flight': '6' };
   for (const [name, value] of Object.entries(shown)) await fact(page, name).getByText(value).waitFor();
-  await fact(page, 'Keys').getByText('1', { exact: true }).waitFor();
-  await fact(page, 'Idempotent').getByText('no').waitFor();
+  await fact(page, 'Different keys').getByText('1', { exact: true }).waitFor();
+  await fact(page, 'Idempotence').getByText('off').waitFor();
   // All new records have the same key, so only one partition grows.
   const before = await highWatermarks(page);
   await until(async () => (await highWatermarks(page)).some((offset, index) => offset > before[index] + 5));
@@ -245,7 +245,7 @@ test('clients restart with new settings', { tag: '@long' }, async ({ page }) => 
   await fill(page, { 'Fails on records with': 'broken' }, 'Restart');
   await waitForDialogClose(page);
   await fact(page, 'Commits').getByText('after the work').waitFor();
-  await fact(page, 'Fails on').getByText('then skips the record').waitFor();
+  await fact(page, 'After an error').getByText('skip the record').waitFor();
 });
 
 test('the offsets of a group can be reset while it has no members', { tag: '@long' }, async ({ page }) => {

@@ -72,33 +72,7 @@ const MAY_USE: &[(&str, &[&[&str]])] = &[
 ];
 
 /// Crates that do no I/O, on any target.
-const SANS_IO: &[&str] = &[
-    "shore-base",
-    "shore-wire",
-    "shore-log",
-    "shore-broker",
-    "shore-client",
-    "shore-external",
-    "shore-app",
-    "shore-engine",
-    "shore-java-interpreter",
-    "shore-streams",
-    "shore-schema",
-    "shore-registry",
-    "shore-connect",
-    "shore-tools",
-    "shore-sim",
-    "shore-ledger",
-    "shore-history",
-    "shore-fault-search",
-    "shore-check",
-    "shore-cli",
-    "shore-lesson",
-    "shore-experiment",
-    "shore-view",
-    "shore-page-model",
-    "shore-live",
-];
+const SANS_IO: &[&[&str]] = &[CORE, AROUND_WORLD, PAGE_MODEL, &["shore-check", "shore-cli", "shore-live"]];
 
 /// Crates that do I/O. Only hosts may use them.
 const IO_CRATES: &[&str] = &[
@@ -150,7 +124,7 @@ const BROKER_PARTS: &[&str] = &[
 
 pub fn run(_: &[String]) -> Outcome {
     let mut wrong = forbidden_dependencies(&packages()?);
-    for name in SANS_IO {
+    for name in &SANS_IO.concat() {
         for used in normal_tree(name)? {
             if IO_CRATES.contains(&used.as_str()) {
                 wrong.push(format!("{name} uses {used}, which only hosts may use"));

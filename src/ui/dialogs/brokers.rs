@@ -106,9 +106,8 @@ pub fn ZoneLatency(props: &LatencyProps) -> Html {
                         <>{ for pairs.iter().enumerate().map(option) }</>
                     </select>
                 </label>
-                <label class="field"><span>{ "One way (ms)" }</span>
-                    <Input unit={Unit::Millis} name="latency" min="0" max="1000" step="any" value="2" />
-                </label>
+                <Input label="One way (ms)" unit={Unit::Millis} name="latency" min="0" max="1000" step="any"
+                    value="2" />
             </div>
             <p class="small muted">{ "Within a zone, a message needs 1 ms. A round trip takes twice as long." }</p>
         </Frame>
@@ -126,11 +125,9 @@ pub fn rolling_restart() -> Html {
                 { "Each broker hands over its partitions, stops and starts again. " }
                 { "The next one follows when all replicas are in sync." }
             </p>
-            <label class="field"><span>{ "Downtime of each broker (s)" }</span>
-                <Input unit={Unit::Seconds} name="downtime" min="0" max="3600"
-                    placeholder="as short as possible" value="" />
-                <small>{ "The time that a real machine needs to come back, such as 60 for a reboot." }</small>
-            </label>
+            <Input label="Downtime of each broker (s)" unit={Unit::Seconds} name="downtime" min="0" max="3600"
+                placeholder="as short as possible" value=""
+                hint="The time that a real machine needs to come back, such as 60 for a reboot." />
         </Frame>
     }
 }

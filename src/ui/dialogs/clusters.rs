@@ -26,12 +26,11 @@ pub fn add_cluster() -> Html {
     html! {
         <Frame title="Add a second cluster" action="Add" {onsubmit}>
             <div class="pair">
-                <label class="field"><span>{ "This cluster" }</span><Input name="first" value="east" /></label>
-                <label class="field"><span>{ "New cluster" }</span><Input name="name" value="west" /></label>
+                <Input label="This cluster" name="first" value="east" />
+                <Input label="New cluster" name="name" value="west" />
             </div>
-            <label class="field"><span>{ "Its brokers" }</span>
-                <Input kind="number" name="brokers" min="1" max={ClusterAction::MAX_BROKERS.to_string()} value="3" />
-            </label>
+            <Input label="Its brokers" kind="number" name="brokers" min="1" max={ClusterAction::MAX_BROKERS.to_string()}
+                value="3" />
             <p class="small muted">
                 { "It has its own topics, groups and clients. MirrorMaker 2 can then copy records to it, and a \
                    failover moves the clients there." }
@@ -51,13 +50,10 @@ pub fn link(link: LinkState) -> Html {
     html! {
         <Frame title="The link between the clusters" action="Set" {onsubmit}>
             <div class="pair">
-                <label class="field"><span>{ "Latency, one way (ms)" }</span>
-                    <Input unit={Unit::Millis} name="latency" min="1" max="5000" step="any" value={millis} />
-                </label>
-                <label class="field"><span>{ "Bandwidth (kB/s)" }</span>
-                    <Input unit={Unit::Kilobytes} name="bandwidth" min="1" step="any"
-                        placeholder="no limit" value={kilobytes} />
-                </label>
+                <Input label="Latency, one way (ms)" unit={Unit::Millis} name="latency" min="1" max="5000" step="any"
+                    value={millis} />
+                <Input label="Bandwidth (kB/s)" unit={Unit::Kilobytes} name="bandwidth" min="1" step="any"
+                    placeholder="no limit" value={kilobytes} />
             </div>
             <p class="small muted">{ "Each direction has this bandwidth." }</p>
         </Frame>

@@ -76,9 +76,7 @@ pub fn NewConnector(props: &NewConnectorProps) -> Html {
                 <label class="field"><span>{ "Kind" }</span><select {onchange}>{ for options }</select></label>
             }
             <div {key} class="connector-fields" {oninput}>
-                <label class="field"><span>{ "Name" }</span>
-                    <Input key={name.clone()} name="name" value={name.clone()} />
-                </label>
+                <Input label="Name" key={name.clone()} name="name" value={name.clone()} />
                 { config_field(connector_form::format(&config)) }
             </div>
             <p class="small muted">

@@ -242,6 +242,12 @@ fn use_modal() -> NodeRef {
 
 #[derive(PartialEq, Properties)]
 pub struct InputProps {
+    /// Without a label, the parent must provide one.
+    #[prop_or_default]
+    pub label: Option<AttrValue>,
+    /// A sentence below the field.
+    #[prop_or_default]
+    pub hint: Option<AttrValue>,
     pub name: &'static str,
     #[prop_or("text")]
     pub kind: &'static str,
@@ -283,11 +289,18 @@ pub fn Input(props: &InputProps) -> Html {
             input.set_custom_validity(problem.as_deref().unwrap_or_default());
         }
     });
-    html! {
+    let input = html! {
         <input ref={node} type={props.kind} name={props.name} required={props.placeholder.is_none()} autocomplete="off"
             min={props.min.clone()} max={props.max.clone()} step={props.step} list={props.list}
             placeholder={props.placeholder} data-unit={props.unit.map(Unit::symbol)}
             {value} {readonly} {title} {oninput} />
+    };
+    let Some(label) = &props.label else { return input };
+    html! {
+        <label class="field"><span>{ label }</span>
+            { input }
+            if let Some(hint) = &props.hint { <small>{ hint }</small> }
+        </label>
     }
 }
 

@@ -46,6 +46,7 @@ use super::projects;
 use super::projects::dialogs::{AllProjects, RenameProject};
 use super::projects::import::ImportDialog;
 
+pub use self::clients::setting_rows;
 pub use self::examples::on_open_example;
 pub use self::frame::{Form, Frame, Input, OnSubmit};
 pub use self::share::{CopyButton, CopyField};

@@ -17,9 +17,7 @@ pub fn new_schema(draft: &SchemaDraft) -> Html {
     html! {
         <Frame title="Register a schema" action="Register" wide=true {onsubmit}>
             <div class="pair">
-                <label class="field"><span>{ "Subject" }</span>
-                    <Input name="subject" value={draft.subject.clone()} />
-                </label>
+                <Input label="Subject" name="subject" value={draft.subject.clone()} />
                 { select_field("format", "Format", &formats, draft.format.name()) }
             </div>
             <p class="small muted">{ "The values of the topic orders usually have the subject orders-value." }</p>

@@ -124,9 +124,8 @@ pub fn NewQuota() -> Html {
                 { text_field("client", "Client id", client.unwrap_or_default(), Some("any")) }
             </div>
             { select_field("quota", "Quota", &QUOTAS, "") }
-            <label class="field"><span>{ "Limit on each broker" }</span>
-                <Input name="limit" kind="number" min="1" max="1000000000000" value={limit.unwrap_or_default()} />
-            </label>
+            <Input label="Limit on each broker" name="limit" kind="number" min="1" max="1000000000000"
+                value={limit.unwrap_or_default()} />
             <p class="small muted">{ "Name a user, a client id or both. * gives each of them its own quota." }</p>
         </Frame>
     }
@@ -189,5 +188,5 @@ pub fn read_login(form: &Form, old: &Login) -> Login {
 }
 
 fn text_field(name: &'static str, label: &'static str, value: String, placeholder: Option<&'static str>) -> Html {
-    html! { <label class="field"><span>{ label }</span><Input {name} {value} {placeholder} /></label> }
+    html! { <Input {label} {name} {value} {placeholder} /> }
 }

@@ -11,7 +11,7 @@ use super::frame::Frame;
 use crate::ui::browser;
 use crate::ui::context::{Ui, use_loaded, use_ui};
 use crate::ui::projects;
-use crate::ui::router::use_current_route;
+use crate::ui::router::use_current_location;
 use crate::ui::site::Route;
 
 /// Chat and mail programs cut longer links. In base64, this is 8,000 characters.
@@ -31,7 +31,7 @@ pub fn ShareDialog(props: &ShareProps) -> Html {
         let id = run.map_or_else(|| link.query(Query::Share), |run| link.command(ProjectCommand::ShareRun(run).into()));
         link.details_of(id).await
     });
-    let lesson = Some(use_current_route().cluster()).filter(|route| matches!(route, Route::Lesson { .. }));
+    let lesson = Some(use_current_location().route).filter(|route| matches!(route, Route::Lesson { .. }));
     html! {
         <Frame title="Share" wide=true>
             if let Some(lesson) = lesson {

@@ -33,14 +33,10 @@ pub fn ShareGroupConfigs(props: &ShareGroupProps) -> Html {
     });
     html! {
         <Frame title={format!("Configs of {}", props.group)} action="Save" {onsubmit}>
-            <label class="field"><span>{ "Lock duration (ms)" }</span>
-                <Input unit={Unit::Millis} name="lock" min="1" value={lock} />
-                <small>{ "share.record.lock.duration.ms: how long a member can hold a record (15 to 60 s)." }</small>
-            </label>
-            <label class="field"><span>{ "Delivery limit" }</span>
-                <Input kind="number" name="limit" min="1" value={limit} />
-                <small>{ "share.delivery.count.limit: how often a record is delivered at most (2 to 10)." }</small>
-            </label>
+            <Input label="Lock duration (ms)" unit={Unit::Millis} name="lock" min="1" value={lock}
+                hint="share.record.lock.duration.ms: how long a member can hold a record (15 to 60 s)." />
+            <Input label="Delivery limit" kind="number" name="limit" min="1" value={limit}
+                hint="share.delivery.count.limit: how often a record is delivered at most (2 to 10)." />
         </Frame>
     }
 }

@@ -112,12 +112,8 @@ pub fn NewTopic(props: &NewTopicProps) -> Html {
                         placeholder="payments" value={(*name).clone()} oninput={set_name}
                         aria-invalid={is_invalid.to_string()} aria-describedby="topic-name-rule" />
                 </label>
-                <label class="field"><span>{ "Partitions" }</span>
-                    <Input kind="number" name="partitions" value={partitions.to_string()} />
-                </label>
-                <label class="field"><span>{ "Replicas" }</span>
-                    <Input kind="number" name="replicas" value={replicas.to_string()} />
-                </label>
+                <Input label="Partitions" kind="number" name="partitions" value={partitions.to_string()} />
+                <Input label="Replicas" kind="number" name="replicas" value={replicas.to_string()} />
             </div>
             <p id="topic-name-rule" class={classes!("small", if is_invalid { "failing" } else { "muted" })}>
                 { "A name has up to 249 ASCII letters, digits, dots, underscores and hyphens." }
@@ -145,7 +141,7 @@ pub fn EditConfigs(props: &EditConfigsProps) -> Html {
     match use_query(Query::Configs { topic: Some(topic.clone()) }, ()).as_deref() {
         // The form would replace a dialog that says "Loading", and take the focus a second time.
         None => Html::default(),
-        Some(Details::Configs { configs, .. }) => html! { <ConfigsForm {topic} configs={Rc::new(configs.clone())} /> },
+        Some(Details::Configs(configs)) => html! { <ConfigsForm {topic} {configs} /> },
         Some(_) => html! {
             <Frame title={format!("Configs of {topic}")}><p>{ "No running broker knows this topic." }</p></Frame>
         },
@@ -223,10 +219,8 @@ pub fn AddPartitions(props: &PartitionsProps) -> Html {
     };
     html! {
         <Frame title={format!("Add partitions to {}", props.topic)} action="Add" {onsubmit}>
-            <label class="field"><span>{ "Total partitions" }</span>
-                <Input kind="number" name="total" value={(props.current + 1).to_string()} />
-                <small>{ format!("Now {}. Partitions cannot be removed.", props.current) }</small>
-            </label>
+            <Input label="Total partitions" kind="number" name="total" value={(props.current + 1).to_string()}
+                hint={format!("Now {}. Partitions cannot be removed.", props.current)} />
             <p class="small muted">
                 { "New records may go to another partition than older records with the same key." }
             </p>

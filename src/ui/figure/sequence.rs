@@ -23,7 +23,7 @@ struct Props {
 fn Diagram(props: &Props) -> Html {
     let ui = use_ui();
     let details = use_query(Query::Sequence(props.filter.clone()), props.refresh);
-    let Some(Details::Sequence(_, sequence)) = details.as_deref() else { return Html::default() };
+    let Some(Details::Sequence(sequence)) = details.as_deref() else { return Html::default() };
     let Sequence { participants, arrows } = sequence;
     if arrows.is_empty() {
         return html! { <p class="empty-list">{ "No recent requests to draw" }</p> };

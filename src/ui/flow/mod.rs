@@ -13,8 +13,8 @@ mod viewport;
 use std::rc::Rc;
 
 use shore_page_model::protocol::Start;
-use shore_page_model::state::{App, FlowState, Msg, View, ViewChoice};
-use shore_view::message::{FlowFocus, Query, Screen};
+use shore_page_model::state::{App, FlowMsg, FlowState, Msg, View, ViewChoice};
+use shore_view::message::{Details, FlowFocus, Query, Screen};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -114,11 +114,14 @@ pub fn use_flow_updates(ui: &Ui, app: &App, start: &Start) {
     let refresh = app.refresh_key(if is_busy { BUSY_REFRESH_MILLIS } else { REFRESH_MILLIS });
     // Actions change the clients even while the clock is paused.
     let clients = app.screen.clock.paused.then(|| (app.screen.groups.clone(), app.screen.producers.len()));
-    let link = ui.link.clone();
+    let ui = ui.clone();
     use_effect_with((query, refresh, clients, flow.finished_command), move |(query, ..)| {
-        if let Some(query) = query {
-            link.query(query.clone());
-        }
+        let Some(query) = query.clone() else { return };
+        wasm_bindgen_futures::spawn_local(async move {
+            if let Ok(Details::Flow(applications, graph)) = ui.link.ask(query).await {
+                ui.send(Msg::Flow(FlowMsg::Loaded(applications, graph)));
+            }
+        });
     });
 }
 

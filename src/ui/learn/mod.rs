@@ -26,9 +26,10 @@ use yew::prelude::*;
 pub use self::column::LessonColumn;
 pub use self::course::use_course;
 pub use self::glossary::TermButton;
-use super::app::{Page, PageView};
+use super::app::Page;
 use super::browser;
 use super::header::{Bar, ThemeButton};
+use super::site::PageView;
 
 #[derive(Clone, PartialEq)]
 pub enum LearnView {

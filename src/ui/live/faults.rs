@@ -68,7 +68,7 @@ pub fn dialog(ui: &Ui, screen: &Screen, live: &LiveStatus) -> Html {
                     { for EFFECTS.iter().map(|effect| option(effect, *effect == EFFECTS[0])) }
                 </select>
             </label>
-            <label class="field"><span>{ "Number of requests" }</span><Input name="times" value="1" min="1" /></label>
+            <Input label="Number of requests" name="times" value="1" min="1" />
         </Frame>
     }
 }

@@ -16,7 +16,7 @@ use crate::ui::context::{Ui, use_ui};
 use crate::ui::elements::table_head;
 use crate::ui::icons::{self, icon};
 use crate::ui::router::Link;
-use crate::ui::site::Route;
+use crate::ui::site::PageView;
 
 const MAX_FINDINGS: usize = 4;
 
@@ -151,7 +151,7 @@ fn line(ui: &Ui, row: &Row, summary: Html) -> Html {
 }
 
 fn topic_link(topic: &Rc<str>, label: Html) -> Html {
-    html! { <Link to={Route::Topic { topic: topic.to_string() }}>{ label }</Link> }
+    html! { <Link view={PageView::Topic { topic: topic.to_string() }}>{ label }</Link> }
 }
 
 fn producer(ui: &Ui, producer: &Producer) -> Html {

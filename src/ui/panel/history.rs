@@ -34,7 +34,7 @@ struct HistoryProps {
 fn RecordHistoryView(props: &HistoryProps) -> Html {
     let ui = use_ui();
     let details = use_query(Query::History(props.record.clone()), props.refresh);
-    let history = if let Some(Details::History(_, history)) = details.as_deref() { Some(history) } else { None };
+    let history = if let Some(Details::History(history)) = details.as_deref() { Some(history) } else { None };
     let content = history_section(&ui, props, history.map(Option::as_ref));
     if matches!(props.record, RecordRef::Stored { .. }) {
         return content;

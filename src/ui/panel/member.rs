@@ -3,15 +3,13 @@
 use std::rc::Rc;
 
 use shore_page_model::state::{App, Dialog, FlowMsg, Msg, Selection};
-use shore_sim::{
-    Acknowledgement, Action, ClientAction, ClientSpec, CommitTime, ConsumerSpec, GroupProtocol, LinkEnd, OnError,
-};
+use shore_sim::{Acknowledgement, Action, ClientAction, ClientSpec, CommitTime, ConsumerSpec, LinkEnd};
 use shore_view::message::{FlowFocus, GroupType, Member};
 use shore_view::text;
 use yew::prelude::*;
 
 use super::summary::{KeyFigure, folded, key_figures, unfolded};
-use super::{Sheet, facts, partition_button};
+use super::{Sheet, facts, partition_button, settings};
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::elements::{anchored_button, since_reload, slim_button, table_head};
 use crate::ui::live::source;
@@ -92,8 +90,8 @@ fn MemberPanel(props: &MemberProps) -> Html {
             }
             { unfolded("Assigned partitions", "", assignment(&ui, props)) }
             { folded("Details", "", facts(&fact_rows(props))) }
-            if let Some(ClientSpec::Consumer(spec)) = props.client.as_deref() {
-                { folded("Current settings", "", facts(&settings(spec))) }
+            if let Some(client @ ClientSpec::Consumer(spec)) = props.client.as_deref() {
+                { folded("Current settings", "", settings(client, commit_row(spec).into_iter().collect())) }
             }
         </Sheet>
     }
@@ -206,32 +204,13 @@ fn fact_rows(props: &MemberProps) -> Vec<(&'static str, String)> {
     rows
 }
 
-fn settings(spec: &ConsumerSpec) -> Vec<(&'static str, String)> {
+fn commit_row(spec: &ConsumerSpec) -> Option<(&'static str, String)> {
     let commits = match (spec.commit, spec.auto_commit) {
         (Some(CommitTime::Before), _) => "before the work".to_owned(),
         (Some(CommitTime::After), _) => "after the work".to_owned(),
         (None, _) if let Some(interval) = spec.commit_every => format!("manually, every {} s", interval.as_secs_f64()),
-        (None, Some(interval)) => format!("every {} s", interval.as_secs_f64()),
+        (None, Some(_)) => "automatically".to_owned(),
         (None, None) => "never".to_owned(),
     };
-    let mut rows = match spec.protocol {
-        GroupProtocol::Share => {
-            let reaction = if spec.on_error == OnError::Retry { "releases the record" } else { "rejects the record" };
-            vec![("Failed attempts", format!("{}%", spec.fail_percent)), ("After an error", reaction.to_owned())]
-        }
-        _ => vec![("Commits", commits), ("Isolation level", spec.isolation.to_string())],
-    };
-    rows.push(("Protocol", spec.protocol.to_string()));
-    if spec.has_field("session-timeout") {
-        rows.push(("Session timeout", format!("{} s", spec.session_timeout.as_secs_f64())));
-    }
-    if let Some(text) = &spec.fails_on {
-        let policy = match spec.on_error {
-            OnError::Retry => "then tries again",
-            OnError::Skip => "then skips the record",
-            OnError::DeadLetter => "then sends the record to a dead letter topic",
-        };
-        rows.push(("Fails on", format!("\u{201c}{text}\u{201d}, {policy}")));
-    }
-    rows
+    spec.has_field("commit").then_some(("Commits", commits))
 }

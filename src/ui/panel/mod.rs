@@ -22,6 +22,7 @@ mod transaction;
 use std::rc::Rc;
 
 use shore_page_model::state::{App, Msg, Selection, View};
+use shore_sim::ClientSpec;
 use shore_view::message::Details;
 use shore_view::text;
 use wasm_bindgen::JsCast;
@@ -34,6 +35,7 @@ pub use self::record::format_choices;
 pub use self::topic::Configs;
 use super::browser;
 use super::context::{Ui, use_ui};
+use super::dialogs::setting_rows;
 use super::icons::{self, icon};
 use super::live::source;
 
@@ -181,6 +183,12 @@ fn facts(rows: &[(&'static str, String)]) -> Html {
             { for rows.iter().map(|(name, value)| html! { <key={*name}><dt>{ *name }</dt><dd>{ value }</dd></> }) }
         </dl>
     }
+}
+
+/// The settings of a simulated client, after some rows of the panel's own.
+fn settings(client: &ClientSpec, mut rows: Vec<(&'static str, String)>) -> Html {
+    rows.extend(setting_rows(client));
+    html! { <div class="setting-rows">{ facts(&rows) }</div> }
 }
 
 /// A button with the name of a partition. Shows the partition in the panel.

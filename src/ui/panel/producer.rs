@@ -3,13 +3,13 @@
 use std::rc::Rc;
 
 use shore_page_model::state::{App, Dialog, request_faults};
-use shore_sim::{Acks, Action, ClientAction, ClientSpec, LinkAction, LinkEnd, ProducerSpec};
+use shore_sim::{Acks, Action, ClientAction, ClientSpec, LinkAction, LinkEnd};
 use shore_view::message::Producer;
 use shore_view::text;
 use yew::prelude::*;
 
 use super::summary::{KeyFigure, folded, key_figures};
-use super::{Sheet, facts};
+use super::{Sheet, facts, settings};
 use crate::ui::context::use_ui;
 use crate::ui::elements::{anchored_button, since_reload};
 use crate::ui::stage::RateControl;
@@ -117,7 +117,7 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
             </div>
             { folded("Details", "", facts(&rows)) }
             if let Some(spec) = spec {
-                { folded(settings_title, &format!("acks={}", spec.acks), facts(&settings(spec))) }
+                { folded(settings_title, &format!("acks={}", spec.acks), settings(&spec.clone().into(), Vec::new())) }
             }
         </Sheet>
     }
@@ -126,27 +126,4 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
 fn lose_response(client: &str) -> Action {
     let from = LinkEnd::Client(client.to_owned());
     Action::Link(LinkAction::DropConnections { from, to: None, responses: 1 })
-}
-
-fn settings(spec: &ProducerSpec) -> [(&'static str, String); 8] {
-    let keys = match spec.keys {
-        0 => "none".to_owned(),
-        keys => text::format_number(keys.into()),
-    };
-    let batches = match spec.linger.as_millis() {
-        0 => format!("up to {}, sent at once", text::size(spec.batch_bytes.into())),
-        millis => format!("up to {}, sent after {millis} ms", text::size(spec.batch_bytes.into())),
-    };
-    let is_unlimited = spec.retries >= ProducerSpec::new("", "").retries;
-    let retries = if is_unlimited { "until the delivery timeout".to_owned() } else { spec.retries.to_string() };
-    [
-        ("Keys", keys),
-        ("Acks", spec.acks.to_string()),
-        ("Idempotent", if spec.is_idempotent() { "yes" } else { "no" }.to_owned()),
-        ("Batches", batches),
-        ("Request timeout", text::duration(spec.request_timeout.as_micros() as u64)),
-        ("Delivery timeout", text::duration(spec.delivery_timeout.as_micros() as u64)),
-        ("Retries", retries),
-        ("Requests in flight", format!("up to {}", spec.max_in_flight)),
-    ]
 }

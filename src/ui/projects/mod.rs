@@ -22,8 +22,8 @@ use yew::prelude::*;
 use super::browser::{self, to_js};
 use super::context::Ui;
 use super::editor::temporary_programs;
-use super::router::{HistoryEntry, Location, navigate};
-use super::site::Route;
+use super::router::{HistoryEntry, Location, navigate, navigate_to_view};
+use super::site::{PageView, Route};
 use super::welcome;
 
 const MAX_NAME_CHARS: usize = 60;
@@ -129,7 +129,7 @@ async fn confirm_write(ui: &Ui, write: Promise, failure: &str) -> bool {
 
 /// Whether the page shows the tab's project, and not a lesson or a link.
 fn is_in_project() -> bool {
-    Location::current().route.cluster() == Route::Sandbox
+    Location::current().route == Route::Sandbox
 }
 
 /// The name of what the page shows, for files and reports.
@@ -140,7 +140,7 @@ pub fn title() -> String {
 
 /// The link to a comparison names the project that it is from.
 pub fn name_in_link() -> Option<String> {
-    let script = Location::current().route.cluster().script()?;
+    let script = Location::current().route.script()?;
     Some(text::shorten(Comparison::project_in(&script)?, MAX_NAME_CHARS))
 }
 
@@ -184,8 +184,9 @@ pub fn save_editor_entry(ui: &Ui, key: &str, value: &str) {
 pub fn open(store: Option<&str>) {
     choose(store);
     // The Security screen offers an example, which is about that screen.
-    let route = if Location::current().route == Route::Security { Route::Security } else { Route::Sandbox };
-    navigate(&route, if is_in_project() { HistoryEntry::Replace } else { HistoryEntry::Push });
+    let view = Some(Location::current().view).filter(|view| *view == PageView::Security && is_in_project());
+    let entry = if is_in_project() { HistoryEntry::Replace } else { HistoryEntry::Push };
+    navigate_to_view(&Route::Sandbox, &view.unwrap_or_default(), entry);
 }
 
 /// Creates a project from a page without a cluster. Only a worker can write a store, so the Sandbox opens first.

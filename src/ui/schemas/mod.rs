@@ -9,7 +9,7 @@ use yew::prelude::*;
 
 use self::bytes::SampleCard;
 use super::context::{Ui, use_query, use_ui};
-use crate::ui::router::{HistoryEntry, current_params, update_params, use_current_route};
+use crate::ui::router::{HistoryEntry, current_params, update_params, use_current_location};
 
 const SUBJECT: &str = "subject";
 const VERSION: &str = "version";
@@ -36,7 +36,7 @@ struct Props {
 fn Schemas(props: &Props) -> Html {
     let ui = use_ui();
     // Renders again when the URL changes.
-    use_current_route();
+    use_current_location();
     let mut params = current_params();
     let query = SchemaQuery {
         subject: props.only_subject.clone().or(params.remove(SUBJECT)),

@@ -9,7 +9,8 @@ use yew::prelude::*;
 
 use crate::ui::context::use_ui;
 use crate::ui::elements::slim_button;
-use crate::ui::router::{Link, use_current_route};
+use crate::ui::router::Link;
+use crate::ui::site::PageView;
 
 #[derive(PartialEq, Properties)]
 pub struct Props {
@@ -19,7 +20,6 @@ pub struct Props {
 #[component]
 pub fn Registry(Props { card }: &Props) -> Html {
     let ui = use_ui();
-    let route = use_current_route().schemas();
     let dot = match (&card.error, card.is_running) {
         (Some(_), _) => "dot-error",
         (None, true) => "on",
@@ -30,7 +30,7 @@ pub fn Registry(Props { card }: &Props) -> Html {
         <article class="card client registry" aria-label="Schema registry" data-anchor="control:registry">
             <p class="name"><i class={classes!("dot", dot)}></i><span>{ "Schema registry" }</span></p>
             <p class="figures">
-                <Link to={route}>{ text::count(card.subjects, "subject") }</Link>
+                <Link view={PageView::Schemas}>{ text::count(card.subjects, "subject") }</Link>
                 <span>{ text::count(card.requests, "request") }</span>
             </p>
             if let Some(error) = &card.error {

@@ -10,8 +10,8 @@ use shore_view::text;
 use yew::prelude::*;
 
 use crate::ui::context::{use_configs, use_ui};
-use crate::ui::router::{Link, use_current_route};
-use crate::ui::site::Route;
+use crate::ui::router::{Link, use_current_location};
+use crate::ui::site::{PageView, Route};
 
 #[derive(PartialEq, Properties)]
 pub struct ListProps {
@@ -26,7 +26,6 @@ pub fn TopicList(props: &ListProps) -> Html {
     let defaults = use_configs(None, screen.is_ready());
     let toggle = ui.on_send(Msg::ShowInternal(!show_internal));
     let defaults = defaults.as_deref().map_or(&[][..], Vec::as_slice);
-    let route = use_current_route();
     let shown: Vec<_> = screen.topics.iter().filter(|topic| *show_internal || !topic.internal).collect();
     html! {
         <div class="topics">
@@ -54,7 +53,7 @@ pub fn TopicList(props: &ListProps) -> Html {
                         </tr>
                     </thead>
                     <tbody>
-                        { for shown.into_iter().map(|topic| row(&route, screen, topic, defaults)) }
+                        { for shown.into_iter().map(|topic| row(screen, topic, defaults)) }
                     </tbody>
                 </table>
             }
@@ -65,29 +64,27 @@ pub fn TopicList(props: &ListProps) -> Html {
 /// Breadcrumbs: from the topics of a lesson or a shared link back to its cluster, and from a topic back to the list.
 #[component]
 pub fn Breadcrumbs() -> Html {
-    let route = use_current_route();
-    let cluster = route.clone().cluster();
-    let topics = route.clone().topics();
-    let is_temporary = cluster != Route::Sandbox;
-    let is_topic = route != topics;
+    let location = use_current_location();
+    let is_temporary = location.route != Route::Sandbox;
+    let is_topic = location.view != PageView::Topics;
     html! {
         if is_temporary || is_topic {
             <nav class="small group" aria-label="Path">
                 if is_temporary {
-                    <Link to={cluster}>{ "Cluster" }</Link>
+                    <Link>{ "Cluster" }</Link>
                 }
                 if is_temporary && is_topic {
                     <span class="muted" aria-hidden="true">{ "/" }</span>
                 }
                 if is_topic {
-                    <Link to={topics}>{ "Topics" }</Link>
+                    <Link view={PageView::Topics}>{ "Topics" }</Link>
                 }
             </nav>
         }
     }
 }
 
-fn row(route: &Route, screen: &Screen, topic: &Rc<Topic>, defaults: &[Config]) -> Html {
+fn row(screen: &Screen, topic: &Rc<Topic>, defaults: &[Config]) -> Html {
     let bytes = topic.partitions.iter().map(|partition| partition.bytes).sum();
     let (health, problems) = health_summary([topic]);
     let (health_class, health_text) = match problems.as_str() {
@@ -99,7 +96,7 @@ fn row(route: &Route, screen: &Screen, topic: &Rc<Topic>, defaults: &[Config]) -
     html! {
         <tr key={&*topic.name}>
             <td class="name">
-                <Link to={route.clone().topic(&topic.name)}>{ topic.name.clone() }</Link>
+                <Link view={PageView::Topic { topic: topic.name.to_string() }}>{ topic.name.clone() }</Link>
             </td>
             <td class="number" data-label="Partitions">{ topic.partitions.len() }</td>
             <td class="number" data-label="Records">{ text::format_number(records) }</td>

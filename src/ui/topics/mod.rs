@@ -16,13 +16,13 @@ use self::topic::TopicPage;
 use super::context::use_ui;
 
 /// The list of topics, or the topic with this name.
-pub fn topics(app: &App, name: Option<&AttrValue>) -> Html {
+pub fn topics(app: &App, name: Option<&str>) -> Html {
     let screen = app.screen.clone();
     match name {
         None => html! { <TopicList {screen} show_internal={app.show_internal} /> },
         Some(name) => html! {
             <TopicPage key={format!("{:?} {name}", screen.clusters.as_ref().map(|both| both.shown))}
-                name={name.clone()} screen={screen.clone()} show_internal={app.show_internal}
+                name={name.to_owned()} screen={screen.clone()} show_internal={app.show_internal}
                 formats={app.formats.of(name)}
                 resent={app.resent_of(name)}
                 jumps={app.jumps}

@@ -97,7 +97,7 @@ impl<'a> Fields<'a> {
 
     pub fn require<T: Field>(&mut self, name: &'static str) -> Result<T, ParseActionError> {
         let value = self.get(name)?;
-        if let Some(field) = self.accepted.last_mut() {
+        if let Some(field) = self.accepted.iter_mut().rfind(|field| field.name == name) {
             field.is_required = field.kind != "map";
         }
         value.ok_or_else(|| self.error(format!("{} needs {name}=", self.verb)))
@@ -200,12 +200,15 @@ fn take_string(text: &str, is_delimiter: fn(char) -> bool) -> Result<(String, &s
 }
 
 /// A line that is being written.
+#[derive(Default)]
 pub struct Line {
     text: String,
     /// The error for the first string that is too long.
     length_error: Option<ActionError>,
     /// Where the values of passwords and keys are in the text.
     secrets: Vec<Range<usize>>,
+    /// [`Self::field`] skips the fields with these names.
+    pub omitted: Vec<&'static str>,
 }
 
 /// Far below the protocol's limit, because names become parts of other strings, such as member ids.
@@ -213,11 +216,13 @@ const MAX_NAME_BYTES: usize = 1_000;
 
 impl Line {
     pub fn new(verb: &str) -> Self {
-        Self { text: verb.to_owned(), length_error: None, secrets: Vec::new() }
+        Self { text: verb.to_owned(), ..Self::default() }
     }
 
     pub fn field(mut self, name: &str, value: &impl Field) -> Self {
-        value.write(name, &mut self);
+        if !self.omitted.contains(&name) {
+            value.write(name, &mut self);
+        }
         self
     }
 

@@ -143,6 +143,10 @@ fn play(mut scenario: Scenario, number: u32, on_second: &mut dyn FnMut()) -> Res
     let mut start = scenario.set_up.to_start(cluster_id, number.into(), WALL);
     start.disk_capacity = Some(MAX_DISK_BYTES);
     let mut world = start.start(|_, _| {}).map_err(|error| format!("the set-up fails: {error}"))?;
+    if world.now() > Instant::ZERO + PRODUCERS_START {
+        let [needed, limit] = [world.now().since(Instant::ZERO), PRODUCERS_START].map(clock);
+        return Err(format!("the set-up lasts until {needed}, but the producers start at {limit}; make it smaller"));
+    }
     for side in Side::BOTH {
         world.with_side(side, |world| world.track_all_records());
     }

@@ -310,3 +310,12 @@ fn a_variant_with_fewer_brokers_drops_the_configs_of_the_others() {
     let text = comparison.scenario_of(0).unwrap().to_string();
     assert!(text.contains("broker=2") && !text.contains("broker=3"), "{text}");
 }
+
+#[test]
+fn a_set_up_that_would_delay_the_producers_is_refused() {
+    // A request to a broker that does not exist waits for its timeout.
+    let set_up = "create-topic name=t\nconfigure-brokers broker=9 config.message.max.bytes=9000\nadd-producer topic=t";
+    let comparison = Comparison::parse(&format!("# Variant:\nshore-script 1\n{set_up}")).unwrap();
+    let error = run(&comparison, 0, 1, &mut || {}).expect_err("the producer would start late").to_string();
+    assert!(error.contains("the producers start at 0:10"), "{error}");
+}

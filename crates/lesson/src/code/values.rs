@@ -121,7 +121,9 @@ impl Values {
         let mut values = Self { kind: "consumer", entries: Vec::new() };
         values.add_subscription(&spec.topics, spec.processing_time(1));
         values.add("on-error", spec.on_error.text());
-        values.add_optional("fails-on", spec.fails_on.as_deref().filter(|text| !text.is_empty()));
+        if let Some(text) = spec.fails_on.as_deref().filter(|text| !text.is_empty()) {
+            values.add_string("fails-on", text);
+        }
         values.add_flag("format", spec.schema.is_some());
         values.add_flag("share", spec.protocol == GroupProtocol::Share);
         values.add_flag("renew", spec.renews);
@@ -191,7 +193,7 @@ impl Values {
         self.add_string("bootstrap.servers", &endpoint.address);
         self.add_string("client.id", name);
         self.add_string("user", login.user.as_deref().unwrap_or(name));
-        self.add_config("security.protocol", protocol.to_string(), "PLAINTEXT".to_owned());
+        self.push("security.protocol", protocol.to_string(), protocol.has_tls() || protocol.has_sasl());
         self.add_flag("tls", protocol.has_tls());
         self.add_flag("certificate", protocol.has_tls() && !protocol.has_sasl());
         if !protocol.has_sasl() {
@@ -215,17 +217,6 @@ impl Values {
         let seconds = format!("{}.{:03}", millis / 1_000, millis % 1_000);
         self.add(in_millis, millis.to_string());
         self.add(in_seconds, seconds.trim_end_matches('0').trim_end_matches('.').to_owned());
-    }
-
-    fn add_config(&mut self, name: &'static str, text: String, default: String) {
-        let is_stated = text != default;
-        self.push(name, text, is_stated);
-    }
-
-    fn add_optional(&mut self, name: &'static str, text: Option<&str>) {
-        if let Some(text) = text {
-            self.add_string(name, text);
-        }
     }
 
     fn add_string(&mut self, name: &'static str, text: &str) {

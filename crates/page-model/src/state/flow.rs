@@ -28,6 +28,8 @@ pub struct FlowState {
 
 #[derive(Clone, Debug)]
 pub enum FlowMsg {
+    /// The Flow view, the editor and the dialogs all read this result, so the page asks once for all of them.
+    Loaded(Vec<Application>, Option<Flow>),
     Focus(FlowFocus),
     Trace(Option<TracedRecord>),
     Search(Rc<str>),
@@ -83,8 +85,12 @@ impl FlowState {
         self.application(id).is_some_and(|it| it.source != *source && it.health() != Health::Busy)
     }
 
-    pub(super) fn update(&mut self, message: FlowMsg) {
+    pub(super) fn update(&mut self, message: FlowMsg, screen: &Screen) {
         match message {
+            FlowMsg::Loaded(applications, graph) => {
+                self.applications = applications.into();
+                self.graph = graph.map(|graph| Rc::new(with_problems(graph, screen)));
+            }
             FlowMsg::Focus(focus) => {
                 self.query = FlowQuery { focus, traced: self.query.traced.take(), ..FlowQuery::default() };
             }
@@ -118,7 +124,7 @@ impl FlowState {
 }
 
 /// Marks the groups that a finding is about. Only the screen has the findings.
-pub(super) fn with_problems(mut graph: Flow, screen: &Screen) -> Flow {
+fn with_problems(mut graph: Flow, screen: &Screen) -> Flow {
     for node in graph.layers.iter_mut().flatten() {
         let NodeContent::Group(client) = &mut node.content else { continue };
         let group = screen.groups.iter().find(|group| group.id == client.name);

@@ -249,9 +249,9 @@ impl App {
         let focus = if let Some(Figure::Flow(focus)) = &lesson.figures[index] { Some(focus) } else { None };
         self.view_choice = ViewChoice::with_stage(focus.is_some());
         let flow = Rc::make_mut(&mut self.flow);
-        flow.update(FlowMsg::Trace(None));
+        flow.update(FlowMsg::Trace(None), &self.screen);
         if let Some(focus) = focus {
-            flow.update(FlowMsg::Focus(focus.clone()));
+            flow.update(FlowMsg::Focus(focus.clone()), &self.screen);
         }
         self.filter.outcome = if *drawer == Drawer::LostRecords { OutcomeFilter::Lost } else { OutcomeFilter::All };
         self.is_editor_open = false;

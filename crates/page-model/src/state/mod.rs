@@ -52,8 +52,7 @@ pub use self::topic_choice::{Excerpt, TopicChoice, shared_prefix};
 pub use self::view::{View, ViewChoice};
 use crate::protocol::{FromWorker, LessonProgress, ProjectUpdate, SavedComparison, StartError};
 use shore_view::message::{
-    Delta, Details, EventEntry, Evidence, Exchange, LIVE_LOG_LENGTH, LOG_LENGTH, OutcomeFilter, Pricing, Screen,
-    Subject,
+    Delta, EventEntry, Evidence, Exchange, LIVE_LOG_LENGTH, LOG_LENGTH, OutcomeFilter, Pricing, Screen, Subject,
 };
 use shore_view::thinning::thin_out;
 
@@ -340,7 +339,7 @@ impl App {
         if matches!(message, FlowMsg::Focus(_)) {
             self.view_choice.choose(View::Flow);
         }
-        Rc::make_mut(&mut self.flow).update(message);
+        Rc::make_mut(&mut self.flow).update(message, &self.screen);
     }
 
     fn update_challenge(&mut self, message: ChallengeMsg) {
@@ -492,6 +491,7 @@ impl App {
             | FromWorker::LessonRun(_)
             | FromWorker::Compare(_)
             | FromWorker::Project(ProjectUpdate::Created(_))
+            | FromWorker::Details { .. }
             | FromWorker::ProjectDetails { .. }
             | FromWorker::Test(_) => {}
             FromWorker::Project(ProjectUpdate::Comparison(saved)) => self.restore_comparison(&saved),
@@ -535,7 +535,6 @@ impl App {
                 Rc::make_mut(&mut self.flow).finished_command = id;
                 self.handle_command_result(id, result.map_err(|error| error.text));
             }
-            FromWorker::Details { details, .. } => self.apply_details(*details),
             FromWorker::Crashed { trace } => {
                 let lost = self.screen.storage.memory_only.is_some() || self.header().is_some();
                 self.crash = Some(Crash { trace, lost });
@@ -544,21 +543,6 @@ impl App {
                     command.error = Some("The cluster crashed before the command was done.".into());
                 }
             }
-        }
-    }
-
-    /// The editor, the dialogs and the Flow view share the applications, and a completion changes a terminal.
-    fn apply_details(&mut self, details: Details) {
-        match details {
-            Details::Flow(applications, graph) => {
-                let flow = Rc::make_mut(&mut self.flow);
-                flow.applications = applications.into();
-                flow.graph = graph.map(|graph| Rc::new(flow::with_problems(graph, &self.screen)));
-            }
-            Details::Completion { terminal, line, completion } => {
-                Rc::make_mut(&mut self.terminals).complete(terminal, &line, completion);
-            }
-            _ => {}
         }
     }
 

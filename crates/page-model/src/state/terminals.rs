@@ -44,6 +44,8 @@ pub enum TerminalMsg {
     Edit(u32, Rc<str>),
     /// Puts a command into the input line of a terminal that is not busy.
     Type(Rc<str>),
+    /// The ways to continue this input line of a terminal have arrived.
+    Complete(u32, Rc<str>, Completion),
     /// Highlights the candidate with this index.
     ChooseCompletion(usize),
     /// Puts the candidate with this index into the input line.
@@ -107,6 +109,7 @@ impl Terminals {
                 self.set_draft(number, &command);
                 self.update(TerminalMsg::Select(number), views);
             }
+            TerminalMsg::Complete(number, line, completion) => self.complete(number, &line, completion),
             TerminalMsg::ChooseCompletion(chosen) => self.menu = menu.map(|menu| Menu { chosen, ..menu }),
             TerminalMsg::InsertCompletion(index) => {
                 if let Some(menu) = menu {

@@ -4,8 +4,6 @@ use std::sync::Arc;
 
 use shore_base::Duration;
 use shore_engine::action::ActionError;
-use shore_engine::action::syntax::{Fields, Line, ParseActionError};
-use shore_engine::action::verbs::Verbs;
 use shore_engine::{AnyAction, Engine};
 
 use super::client::{check_client, find_actor};
@@ -14,13 +12,16 @@ use crate::apps::spec::check_timeout;
 use crate::world::Applications;
 use crate::{ClientSpec, ConsumerSpec};
 
-/// An action on all simulated consumers of a group.
-#[derive(Clone, Debug, PartialEq)]
-pub enum GroupAction {
-    /// `set-group`. The name in `settings` is empty.
-    Set { members: u32, settings: Box<ConsumerSpec> },
-    /// `restart-group`
-    Restart { group: String, downtime: Duration, pause: Duration },
+shore_engine::actions! {
+    /// An action on all simulated consumers of a group.
+    pub enum GroupAction {
+        /// Adds, restarts and stops simulated consumers, so that the group has this many `members` with the settings of
+        /// `add-consumer`. With an `instance`, each new member gets its own name as its instance id.
+        "set-group" => Set { members: u32, settings: Box<ConsumerSpec> },
+        /// Restarts the simulated consumers of a group one after the other, as a deployment does. Each is down for the
+        /// `downtime`, and the next one stops after a `pause`, by default 5 s.
+        "restart-group" => Restart { group: String, downtime: Duration = Duration::ZERO, pause: Duration = Self::PAUSE },
+    }
 }
 
 impl GroupAction {
@@ -128,46 +129,5 @@ impl AnyAction for Redeployment {
             }
         }
         Ok(())
-    }
-}
-
-impl Verbs for GroupAction {
-    const VERBS: &'static [&'static str] = &["set-group", "restart-group"];
-    const DOCS: &'static [&'static str] = &[
-        "Adds, restarts and stops simulated consumers, so that the group has this many `members` with the settings of \
-         `add-consumer`. With an `instance`, each new member gets its own name as its instance id.",
-        "Restarts the simulated consumers of a group one after the other, as a deployment does. Each is down for the \
-         `downtime`, and the next one stops after a `pause`, by default 5 s.",
-    ];
-
-    fn verb(&self) -> &'static str {
-        match self {
-            Self::Set { .. } => "set-group",
-            Self::Restart { .. } => "restart-group",
-        }
-    }
-
-    fn read(fields: &mut Fields) -> Result<Option<Self>, ParseActionError> {
-        Ok(Some(match fields.verb() {
-            "set-group" => {
-                let members = fields.require("members")?;
-                Self::Set { members, settings: Box::new(ConsumerSpec::read_settings(String::new(), fields)?) }
-            }
-            "restart-group" => Self::Restart {
-                group: fields.require("group")?,
-                downtime: fields.get("downtime")?.unwrap_or_default(),
-                pause: fields.get("pause")?.unwrap_or(Self::PAUSE),
-            },
-            _ => return Ok(None),
-        }))
-    }
-
-    fn write(&self, line: Line) -> Line {
-        match self {
-            Self::Set { members, settings } => settings.write_settings(line.field("members", members)),
-            Self::Restart { group, downtime, pause } => {
-                line.field("group", group).field("downtime", downtime).field("pause", pause)
-            }
-        }
     }
 }

@@ -119,97 +119,63 @@ impl Action {
     pub fn applies_to_one_cluster(&self) -> bool {
         !matches!(self, Self::Clock(_) | Self::Cluster(_))
     }
+}
 
-    fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
-        if let Some(action) = ClusterAction::read(fields)? {
-            return Ok(Self::Cluster(action));
-        }
-        if let Some(action) = AdminAction::read(fields)? {
-            return Ok(Self::Admin(action));
-        }
-        if let Some(action) = SecurityAction::read(fields)? {
-            return Ok(Self::Security(action));
-        }
-        if let Some(action) = RegistryAction::read(fields)? {
-            return Ok(Self::Registry(action));
-        }
-        if let Some(action) = NodeAction::read(fields)? {
-            return Ok(Self::Node(fields.require("node")?, action));
-        }
-        if let Some(action) = RestartAction::read(fields)? {
-            return Ok(Self::RollingRestart(action));
-        }
-        if let Some(action) = LinkAction::read(fields)? {
-            return Ok(Self::Link(action));
-        }
-        if let Some(action) = ZoneAction::read(fields)? {
-            return Ok(Self::Zone(action));
-        }
-        if let Some(rule) = Rule::read(fields)? {
-            return Ok(Self::Rule(rule));
-        }
-        if let Some(action) = FaultAction::read(fields)? {
-            return Ok(Self::Fault(action));
-        }
-        if let Some(client) = ClientSpec::read(fields)? {
-            return Ok(Self::Add(client));
-        }
-        if let Some(client) = ClientSpec::read_after("restart-", fields)? {
-            return Ok(Self::Restart(client));
-        }
-        if let Some(action) = ClientAction::read(fields)? {
-            return Ok(Self::Client(fields.require("actor")?, action));
-        }
-        if let Some(action) = GroupAction::read(fields)? {
-            return Ok(Self::Group(action));
-        }
-        if let Some(record) = RecordSpec::read(fields)? {
-            return Ok(Self::Send(record));
-        }
-        if let Some(action) = RecordsAction::read(fields)? {
-            return Ok(Self::Records(action));
-        }
-        if let Some(action) = ClockAction::read(fields)? {
-            return Ok(Self::Clock(action));
-        }
-        if let Some(action) = TerminalAction::read(fields)? {
-            return Ok(Self::Terminal(action));
-        }
-        if let Some(action) = ConnectAction::read(fields)? {
-            return Ok(Self::Connect(action));
-        }
-        let verbs: Vec<&str> = Self::verbs().map(|(verb, _)| verb).collect();
-        Err(fields.error(format!("no action \"{}\": it must be one of {}", fields.verb(), verbs.join(", "))))
-    }
+/// Derives the text form of [`Action`] from the list of its kinds. A kind can have a target, which is one more field.
+macro_rules! text_form {
+    ($($variant:ident($kind:ident $(, $target:ident)?),)*) => {
+        impl Action {
+            fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
+                $(if let Some(action) = $kind::read(fields)? {
+                    return Ok(Self::$variant($(fields.require(stringify!($target))?,)? action));
+                })*
+                if let Some(client) = ClientSpec::read_after("restart-", fields)? {
+                    return Ok(Self::Restart(client));
+                }
+                let verbs: Vec<&str> = Self::verbs().map(|(verb, _)| verb).collect();
+                Err(fields.error(format!("no action \"{}\": it must be one of {}", fields.verb(), verbs.join(", "))))
+            }
 
-    /// Each verb with its description.
-    fn verbs() -> impl Iterator<Item = (&'static str, &'static str)> {
-        let kinds = [
-            (AdminAction::VERBS, AdminAction::DOCS),
-            (SecurityAction::VERBS, SecurityAction::DOCS),
-            (RegistryAction::VERBS, RegistryAction::DOCS),
-            (NodeAction::VERBS, NodeAction::DOCS),
-            (RestartAction::VERBS, RestartAction::DOCS),
-            (LinkAction::VERBS, LinkAction::DOCS),
-            (ZoneAction::VERBS, ZoneAction::DOCS),
-            (ClusterAction::VERBS, ClusterAction::DOCS),
-            (Rule::VERBS, Rule::DOCS),
-            (FaultAction::VERBS, FaultAction::DOCS),
-            (ClientSpec::VERBS, ClientSpec::DOCS),
-            (
-                ClientSpec::RESTART_VERBS,
-                &["Stops the client with this name, and adds it again with these settings."; ClientSpec::VERBS.len()],
-            ),
-            (ClientAction::VERBS, ClientAction::DOCS),
-            (GroupAction::VERBS, GroupAction::DOCS),
-            (RecordSpec::VERBS, RecordSpec::DOCS),
-            (RecordsAction::VERBS, RecordsAction::DOCS),
-            (ClockAction::VERBS, ClockAction::DOCS),
-            (TerminalAction::VERBS, TerminalAction::DOCS),
-            (ConnectAction::VERBS, ConnectAction::DOCS),
-        ];
-        kinds.into_iter().flat_map(|(verbs, docs)| verbs.iter().copied().zip(docs.iter().copied()))
-    }
+            fn to_line(&self) -> Line {
+                match self {
+                    $(Self::$variant($($target,)? action) => {
+                        action.write(Line::new(action.verb())$(.field(stringify!($target), $target))?)
+                    })*
+                    Self::Restart(client) => client.write(Line::new(client.restart_verb())),
+                }
+            }
+
+            /// Each verb with its description.
+            fn verbs() -> impl Iterator<Item = (&'static str, &'static str)> {
+                let kinds = [$(($kind::VERBS, $kind::DOCS)),*].into_iter();
+                let verbs = kinds.flat_map(|(verbs, docs)| verbs.iter().copied().zip(docs.iter().copied()));
+                let about = "Stops the client with this name, and adds it again with these settings.";
+                verbs.chain(ClientSpec::RESTART_VERBS.iter().map(move |verb| (*verb, about)))
+            }
+        }
+    };
+}
+
+// In the order of docs/reference/actions.md.
+text_form! {
+    Admin(AdminAction),
+    Security(SecurityAction),
+    Registry(RegistryAction),
+    Node(NodeAction, node),
+    RollingRestart(RestartAction),
+    Link(LinkAction),
+    Zone(ZoneAction),
+    Cluster(ClusterAction),
+    Rule(Rule),
+    Fault(FaultAction),
+    Client(ClientAction, actor),
+    Group(GroupAction),
+    Send(RecordSpec),
+    Records(RecordsAction),
+    Clock(ClockAction),
+    Terminal(TerminalAction),
+    Connect(ConnectAction),
+    Add(ClientSpec),
 }
 
 impl FromStr for Action {
@@ -223,32 +189,6 @@ impl FromStr for Action {
 impl fmt::Display for Action {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.to_line().finish())
-    }
-}
-
-impl Action {
-    fn to_line(&self) -> Line {
-        match self {
-            Self::Admin(action) => action.write(Line::new(action.verb())),
-            Self::Security(action) => action.write(Line::new(action.verb())),
-            Self::Registry(action) => action.write(Line::new(action.verb())),
-            Self::Node(node, action) => action.write(Line::new(action.verb()).field("node", node)),
-            Self::RollingRestart(action) => action.write(Line::new(action.verb())),
-            Self::Link(action) => action.write(Line::new(action.verb())),
-            Self::Zone(action) => action.write(Line::new(action.verb())),
-            Self::Cluster(action) => action.write(Line::new(action.verb())),
-            Self::Rule(rule) => rule.write(Line::new(rule.verb())),
-            Self::Fault(action) => action.write(Line::new(action.verb())),
-            Self::Add(client) => client.write(Line::new(client.verb())),
-            Self::Restart(client) => client.write(Line::new(client.restart_verb())),
-            Self::Client(name, action) => action.write(Line::new(action.verb()).field("actor", name)),
-            Self::Group(action) => action.write(Line::new(action.verb())),
-            Self::Send(record) => record.write(Line::new(record.verb())),
-            Self::Records(action) => action.write(Line::new(action.verb())),
-            Self::Clock(action) => action.write(Line::new(action.verb())),
-            Self::Connect(action) => action.write(Line::new(action.verb())),
-            Self::Terminal(action) => action.write(Line::new(action.verb())),
-        }
     }
 }
 

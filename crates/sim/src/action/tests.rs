@@ -182,7 +182,8 @@ fn a_client_without_a_name_gets_the_first_free_one() {
         "add-producer name=orders-producer-2 topic=orders rate=1 ",
         "add-consumer name=billing-1 group=billing ",
         "pause-consumer actor=billing-1",
-        "add-processor name=orders-processor-1 group=copies from=orders to=copy transactional-id=orders-processor-1 ",
+        "add-processor name=orders-processor-1 group=copies from=orders to=copy pace=0 session-timeout=45s \
+         transactional-id=orders-processor-1 ",
         "add-producer name=orders-producer-1 topic=orders rate=3 ",
     ];
     assert_eq!(lines.len(), prefixes.len(), "{lines:?}");

@@ -20,14 +20,6 @@ impl AppSpec for Settings {
         "restart-connect-worker name=worker-1 config.group.id=other",
     ];
 
-    fn name(&self) -> &str {
-        &self.name
-    }
-
-    fn set_name(&mut self, name: String) {
-        self.name = name;
-    }
-
     fn name_prefix(&self) -> String {
         "worker".to_owned()
     }

@@ -7,18 +7,21 @@ use shore_wire::security::sasl::{Credentials, Mechanism};
 use shore_wire::security::scram::ScramMechanism;
 use shore_wire::security::{Password, SecurityProtocol};
 
-/// By default, a client uses the first listener, and logs in under its own name with what that listener needs.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Login {
-    /// The name of the listener in `bootstrap.servers`.
-    pub listener: Option<String>,
-    /// `security.protocol`, if it is not that of the listener.
-    pub protocol: Option<SecurityProtocol>,
-    pub user: Option<String>,
-    /// Without one, the client has the password that the host has issued for its user.
-    pub password: Option<Password>,
-    /// `sasl.mechanism`, for a client with a password. The default is SCRAM-SHA-256.
-    pub mechanism: Option<Mechanism>,
+use super::spec::settings;
+
+settings! {
+    /// By default, a client uses the first listener, and logs in under its own name with what that listener needs.
+    pub struct Login {
+        /// The name of the listener in `bootstrap.servers`.
+        listener: Option<String> = None => rare "listener",
+        /// `security.protocol`, if it is not that of the listener.
+        protocol: Option<SecurityProtocol> = None => rare "security",
+        user: Option<String> = None => rare "user",
+        /// Without one, the client has the password that the host has issued for its user.
+        password: Option<Password> = None => rare "password",
+        /// `sasl.mechanism`, for a client with a password. The default is SCRAM-SHA-256.
+        mechanism: Option<Mechanism> = None => rare "mechanism",
+    }
 }
 
 impl Login {
@@ -42,23 +45,5 @@ impl Login {
             (None, None) => {}
         }
         Ok(config)
-    }
-
-    pub(super) fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
-        Ok(Self {
-            listener: fields.get("listener")?,
-            protocol: fields.get("security")?,
-            user: fields.get("user")?,
-            password: fields.get("password")?,
-            mechanism: fields.get("mechanism")?,
-        })
-    }
-
-    pub(super) fn write(&self, line: Line) -> Line {
-        line.field("listener", &self.listener)
-            .field("security", &self.protocol)
-            .field("user", &self.user)
-            .field("password", &self.password)
-            .field("mechanism", &self.mechanism)
     }
 }

@@ -5,7 +5,7 @@ use shore_base::{Duration, Instant};
 use shore_client::ClientConfig;
 use shore_engine::action::syntax::{Fields, Line, ParseActionError};
 
-/// The settings of a kind of application.
+/// The settings of a kind of application. They have a field `name`, which is its `client.id`.
 pub(crate) trait AppSpec: Sized {
     type App: Application;
 
@@ -14,9 +14,8 @@ pub(crate) trait AppSpec: Sized {
     /// Lines for `add-KIND` and `restart-KIND`, as [`Self::write`] prints them. The docs get the fields from these.
     const EXAMPLES: &'static [&'static str];
 
-    fn name(&self) -> &str;
-
-    fn set_name(&mut self, name: String);
+    /// Fills in the settings whose default is the name, such as a processor's `transactional.id`.
+    fn apply_name(&mut self) {}
 
     /// The prefix of the generated name, if the action gives none.
     fn name_prefix(&self) -> String;
@@ -50,12 +49,17 @@ macro_rules! applications {
 
             /// The name by which actions find the application.
             pub fn name(&self) -> &str {
-                match self { $(Self::$variant(spec) => spec.name(),)* }
+                match self { $(Self::$variant(spec) => &spec.name,)* }
             }
 
-            /// Sets the name, and the settings that default to it, such as a processor's `transactional.id`.
+            /// Sets the name, and the settings that default to it.
             pub fn set_name(&mut self, name: String) {
-                match self { $(Self::$variant(spec) => spec.set_name(name),)* }
+                match self {
+                    $(Self::$variant(spec) => {
+                        spec.name = name;
+                        spec.apply_name();
+                    })*
+                }
             }
 
             pub(crate) fn name_prefix(&self) -> String {
@@ -118,6 +122,58 @@ macro_rules! applications {
 }
 pub(super) use applications;
 
+/// Declares a struct of settings with their defaults, and with `read_fields` and `write_fields` for their text form.
+///
+/// A row is `field: Type = default => presence "name"`. The presence is `required`, `usual`, or `rare` for a field that
+/// is not written while it has its default, which keeps shared links short. `as Wrapper` selects another text form of
+/// the value. The struct's own code reads and writes the fields that have no name.
+macro_rules! settings {
+    (
+        $(#[$attribute:meta])*
+        pub struct $name:ident {
+            $(
+                $(#[doc = $doc:literal])*
+                $field:ident: $type:ty = $default:expr $(=> $presence:ident $key:literal $(as $wrapper:ident)?)?,
+            )*
+        }
+    ) => {
+        $(#[$attribute])*
+        #[derive(Clone, Debug, PartialEq)]
+        pub struct $name {
+            $($(#[doc = $doc])* pub $field: $type,)*
+        }
+
+        impl Default for $name {
+            fn default() -> Self {
+                Self { $($field: $default),* }
+            }
+        }
+
+        impl $name {
+            pub(crate) fn read_fields(mut self, fields: &mut Fields) -> Result<Self, ParseActionError> {
+                $($(if let Some(settings!(@wrap value $($wrapper)?)) = settings!(@read $presence fields, $key) {
+                    self.$field = value;
+                })?)*
+                Ok(self)
+            }
+
+            pub(crate) fn write_fields(&self, mut line: Line) -> Line {
+                let defaults = Self::default();
+                $($(if stringify!($presence) != "rare" || self.$field != defaults.$field {
+                    let value = self.$field.clone();
+                    line = line.field($key, &settings!(@wrap value $($wrapper)?));
+                })?)*
+                line
+            }
+        }
+    };
+    (@wrap $value:ident) => { $value };
+    (@wrap $value:ident $wrapper:ident) => { $wrapper($value) };
+    (@read required $fields:ident, $key:literal) => { Some($fields.require($key)?) };
+    (@read $presence:ident $fields:ident, $key:literal) => { $fields.get($key)? };
+}
+pub(super) use settings;
+
 pub(super) fn read_name(fields: &mut Fields) -> Result<String, ParseActionError> {
     Ok(fields.get("name")?.unwrap_or_default())
 }
@@ -127,8 +183,4 @@ pub(crate) fn check_timeout(field: &str, timeout: Duration) -> Result<(), String
         return Err(format!("{field} is too long for Kafka's protocol; use at most {}ms", i32::MAX));
     }
     Ok(())
-}
-
-pub(super) fn unless_default<T: PartialEq>(value: T, default: T) -> Option<T> {
-    (value != default).then_some(value)
 }

@@ -22,15 +22,10 @@ impl AppSpec for StreamsSpec {
         r#"restart-streams-app name=copy-1 application-id=copy source="builder.stream(\"x\").to(\"y\");" config.linger.ms=0 pace=0 restore-pace=0"#,
     ];
 
-    fn name(&self) -> &str {
-        &self.name
-    }
-
-    fn set_name(&mut self, name: String) {
+    fn apply_name(&mut self) {
         if self.application_id.is_empty() {
-            self.application_id.clone_from(&name);
+            self.application_id.clone_from(&self.name);
         }
-        self.name = name;
     }
 
     fn name_prefix(&self) -> String {
@@ -50,16 +45,15 @@ impl AppSpec for StreamsSpec {
     }
 
     fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
-        let name = read_name(fields)?;
         let mut spec = Self {
-            name: String::new(),
+            name: read_name(fields)?,
             application_id: fields.get("application-id")?.unwrap_or_default(),
             source: fields.require::<String>("source")?.into(),
             configs: fields.require("config")?,
             pace: fields.get("pace")?.unwrap_or(0),
             restore_pace: fields.get("restore-pace")?.unwrap_or(0),
         };
-        spec.set_name(name);
+        spec.apply_name();
         Ok(spec)
     }
 

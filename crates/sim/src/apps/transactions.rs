@@ -10,7 +10,7 @@ use shore_client::{
 use shore_engine::action::syntax::{Fields, Line, ParseActionError};
 use shore_engine::action::values::Percent;
 
-use super::spec::check_timeout;
+use super::spec::{check_timeout, settings};
 
 #[derive(Clone)]
 pub(crate) struct TransactionDriver {
@@ -221,38 +221,22 @@ impl TransactionDriver {
     }
 }
 
-/// How a client uses transactions.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TransactionSpec {
-    /// `transactional.id`. If two producers use the same id, the newer one fences the older.
-    pub id: String,
-    /// The number of records in each transaction.
-    pub records: u32,
-    /// The percentage of transactions that are aborted on purpose.
-    pub abort_percent: u32,
-    /// `transaction.timeout.ms`
-    pub timeout: Duration,
+settings! {
+    /// How a client uses transactions.
+    pub struct TransactionSpec {
+        /// If two producers use the same id, the newer one fences the older.
+        id: String = String::new(),
+        /// The number of records in each transaction.
+        records: u32 = 5 => usual "transaction-records",
+        /// The percentage of transactions that are aborted on purpose.
+        abort_percent: u32 = 0 => usual "transaction-aborts" as Percent,
+        timeout: Duration = Duration::from_secs(60) => usual "transaction-timeout",
+    }
 }
 
 impl TransactionSpec {
-    /// Five records in each transaction, none aborted. Everything else is Kafka's default.
     pub fn new(id: impl Into<String>) -> Self {
-        Self { id: id.into(), records: 5, abort_percent: 0, timeout: Duration::from_secs(60) }
-    }
-
-    pub(super) fn read(mut self, fields: &mut Fields) -> Result<Self, ParseActionError> {
-        let mut aborts = Percent(self.abort_percent);
-        fields.set("transaction-records", &mut self.records)?;
-        fields.set("transaction-aborts", &mut aborts)?;
-        fields.set("transaction-timeout", &mut self.timeout)?;
-        Ok(Self { abort_percent: aborts.0, ..self })
-    }
-
-    pub(super) fn write(&self, line: Line) -> Line {
-        line.field("transactional-id", &self.id)
-            .field("transaction-records", &self.records)
-            .field("transaction-aborts", &Percent(self.abort_percent))
-            .field("transaction-timeout", &self.timeout)
+        Self { id: id.into(), ..Self::default() }
     }
 
     pub(super) fn check(&self) -> Result<(), String> {

@@ -29,7 +29,8 @@ pub const SETTINGS: &[Setting] = &[
         |client| text(producer(client)?.keys))
         .with_hint("Records with the same key go to the same partition. With 0 they have no key."),
     row(EssentialConfig, "acks", "acks", "Acknowledged by", Choice(&["all", "1", "0"]),
-        |client| text(producer(client)?.acks)),
+        |client| text(producer(client)?.acks))
+        .with_labels(&["all in-sync replicas (acks=all)", "the leader (acks=1)", "nobody (acks=0)"]),
     row(EssentialConfig, "enable.idempotence", "idempotence", "Idempotence", Flag,
         |client| text(producer(client)?.is_idempotent())),
     row(Config, "compression.type", "compression", "Compression", Choice(&["none", "gzip", "snappy", "lz4", "zstd"]),
@@ -53,7 +54,12 @@ pub const SETTINGS: &[Setting] = &[
     row(Config, "max.block.ms", "max-block", "Max block", time(0, MAX),
         |client| millis(producer(client)?.max_block)),
     row(EssentialConfig, "transactional.id", "transactional-id", "Transactional id", Id,
-        |client| text(&transactions(client)?.id)),
+        |client| text(&transactions(client)?.id)).with_placeholder("none")
+        .with_hint("With an id, the producer sends its records in transactions."),
+    row(Application, "records.per.transaction", "transaction-records", "Records per transaction", count(1, 1_000),
+        |client| text(transactions(client)?.records)),
+    row(Application, "aborted.transactions.percent", "transaction-aborts", "Aborted transactions (%)", count(0, 100),
+        |client| text(transactions(client)?.abort_percent)),
     row(Config, "transaction.timeout.ms", "transaction-timeout", "Transaction timeout", time(1, MAX),
         |client| millis(transactions(client)?.timeout)),
 
@@ -67,6 +73,18 @@ pub const SETTINGS: &[Setting] = &[
         |client| text(consumer(client)?.assignors.iter().map(java_class).collect::<Vec<_>>().join(","))),
     row(Config, "isolation.level", "isolation", "Isolation level", Choice(&["read_uncommitted", "read_committed"]),
         |client| text(consumer(client)?.isolation)),
+    row(Application, "commit.on.revoke", "commit-on-revoke", "Rebalance listener", Flag,
+        |client| text(consumer(client)?.commits_on_revoke)).with_labels(&["commits when partitions are revoked", "none"]),
+    row(Application, "fails.on", "fails-on", "Fails on records with", Id,
+        |client| optional(consumer(client)?.fails_on.as_ref())).with_placeholder("nothing"),
+    row(Application, "on.error", "on-error", "After an error", Choice(&["retry", "skip", "dead-letter"]),
+        |client| text(consumer(client)?.on_error.text()))
+        .with_labels(&["try again", "skip the record", "copy it to the dead letter topic"])
+        .with_hint("The dead letter topic of a topic such as orders is orders-dead."),
+    row(Application, "manual.acknowledgements", "manual", "Acknowledges", Flag,
+        |client| text(consumer(client)?.is_manual)).with_labels(&["when you press a button", "after the work"]),
+    row(Application, "failed.attempts.percent", "fail-percent", "Failed attempts (%)", count(0, 100),
+        |client| text(consumer(client)?.fail_percent)),
     row(EssentialConfig, "auto.offset.reset", "reset", "Without a committed offset", Choice(&["earliest", "latest", "none"]),
         |client| text(consumer(client)?.reset)),
     row(Config, "group.remote.assignor", "remote-assignor", "Server-side assignor", Choice(&["uniform", "range"]),
@@ -77,7 +95,8 @@ pub const SETTINGS: &[Setting] = &[
         |client| optional(consumer(client)?.instance_id.as_ref())).with_placeholder("none")
         .with_hint("With an id of its own, the consumer is a static member: it can restart without a rebalance."),
     row(Config, "client.rack", "rack-aware", "client.rack", Zone,
-        |client| optional(consumer(client)?.is_rack_aware.then_some(PLACEHOLDER_ZONE))),
+        |client| optional(consumer(client)?.is_rack_aware.then_some(PLACEHOLDER_ZONE)))
+        .with_labels(&["its zone", "none"]).with_hint("With its zone, a consumer can fetch from followers."),
     row(Config, "fetch.min.bytes", "fetch-min-bytes", "Fetch min bytes", size(1, 50 << 20),
         |client| text(consumer(client)?.fetch_min_bytes)),
     row(Config, "fetch.max.wait.ms", "fetch-max-wait", "Fetch max wait", time(1, 29_999),
@@ -94,7 +113,7 @@ const HOUR: u64 = 3_600_000;
 /// The settings of a consumer do not name its zone, so this stands for it.
 const PLACEHOLDER_ZONE: &str = "my-zone";
 
-/// A row of [`SETTINGS`]. Its default is the value of a new client, such as [`ProducerSpec::new`].
+/// A row of [`SETTINGS`]. Its default is the value of a new client, which is declared in its struct, such as [`ProducerSpec`].
 pub struct Setting {
     pub origin: Origin,
     /// Kafka's name, if it is a config.
@@ -107,6 +126,8 @@ pub struct Setting {
     pub placeholder: Option<&'static str>,
     /// A sentence below its field in a dialog.
     pub hint: Option<&'static str>,
+    /// The words for each of [`Self::choices`], if the values do not explain themselves.
+    labels: &'static [&'static str],
     read: fn(&ClientSpec) -> Option<String>,
 }
 
@@ -176,10 +197,10 @@ impl Setting {
     pub fn is_default(&self, client: &ClientSpec) -> bool {
         let default = match client {
             ClientSpec::Producer(_) => {
-                ProducerSpec { transactions: Some(TransactionSpec::new("")), ..ProducerSpec::new("", "") }.into()
+                ProducerSpec { transactions: Some(Default::default()), ..Default::default() }.into()
             }
-            ClientSpec::Consumer(_) => ConsumerSpec::new("", "", "").into(),
-            _ => ProcessorSpec::new("", "", "", "").into(),
+            ClientSpec::Consumer(_) => ConsumerSpec::default().into(),
+            _ => ProcessorSpec::default().into(),
         };
         self.value(client) == self.value(&default)
     }
@@ -192,6 +213,12 @@ impl Setting {
             Assignors => Assignor::ALL.iter().map(|assignor| assignor.name()).collect(),
             Number { .. } | Id | PerSecond | TimePerRecord => Vec::new(),
         }
+    }
+
+    /// The words for one of [`Self::choices`].
+    pub fn choice_label<'a>(&self, choice: &'a str) -> &'a str {
+        let labels = if self.kind == Flag && self.labels.is_empty() { &["on", "off"] } else { self.labels };
+        self.choices().iter().zip(labels).find(|(known, _)| **known == choice).map_or(choice, |(_, label)| label)
     }
 
     /// The same client with another value. Times and sizes may have units, and an empty text selects the default.
@@ -219,7 +246,11 @@ impl Setting {
                 let symbol = unit.map_or(String::new(), |unit| format!(" {}", unit.symbol()));
                 let number = converted.parse().ok().filter(|number| (min..=max).contains(number));
                 let number: u64 = number.ok_or_else(|| format!("write a whole number from {min} to {max}{symbol}"))?;
-                if unit == Some(Unit::Millis) { format!("{number}ms") } else { number.to_string() }
+                match unit {
+                    Some(Unit::Millis) => format!("{number}ms"),
+                    _ if self.field == "transaction-aborts" => format!("{number}%"),
+                    _ => number.to_string(),
+                }
             }
             Choice(_) if self.field == "acks" && text == "-1" => "all".to_owned(),
             Choice(choices) if !choices.contains(&text) => {
@@ -237,6 +268,10 @@ impl Setting {
 
     const fn with_placeholder(self, placeholder: &'static str) -> Self {
         Self { placeholder: Some(placeholder), ..self }
+    }
+
+    const fn with_labels(self, labels: &'static [&'static str]) -> Self {
+        Self { labels, ..self }
     }
 
     const fn with_hint(self, hint: &'static str) -> Self {
@@ -266,7 +301,7 @@ const fn row(
     kind: Kind,
     read: fn(&ClientSpec) -> Option<String>,
 ) -> Setting {
-    Setting { origin, name, field, label, kind, placeholder: None, hint: None, read }
+    Setting { origin, name, field, label, kind, placeholder: None, hint: None, labels: &[], read }
 }
 
 const fn time(min: u64, max: u64) -> Kind {
@@ -332,6 +367,7 @@ mod tests {
     fn a_setting_takes_values_as_people_write_them() {
         let producer = client("add-producer topic=t retries=3");
         let consumer = client("add-consumer group=g topics=t max-poll-records=7");
+        let processor = client("add-processor group=g from=a to=b");
         let cases = [
             (&producer, "linger.ms", "1.5s", Ok("1500")),
             (&producer, "buffer.memory", "64 MiB", Ok("67108864")),
@@ -342,6 +378,8 @@ mod tests {
             (&consumer, "max.poll.records", "", Ok("")),
             (&consumer, "time.per.record.ms", "15", Ok("15")),
             (&consumer, "group.protocol", "consumer", Ok("consumer")),
+            (&consumer, "on.error", "skip", Ok("skip")),
+            (&processor, "aborted.transactions.percent", "30", Ok("30")),
             (&consumer, "client.rack", "true", Ok("my-zone")),
         ];
         for (client, name, text, expected) in cases {
@@ -354,8 +392,7 @@ mod tests {
     #[test]
     fn each_field_of_a_client_is_a_setting_or_describes_its_application() {
         let others = "name topic topics from to generator format schema hot-key hot-share burst-rate burst-at burst-for \
-            limit transaction-records transaction-aborts fail-percent manual renew commit commit-every commit-on-revoke \
-            fails-on on-error listener security user password mechanism";
+            limit renew commit commit-every listener security user password mechanism";
         let verbs = ["add-producer", "add-consumer", "add-processor"];
         let actions = reference::actions().filter(|action| verbs.contains(&action.verb));
         for field in actions.flat_map(|action| action.fields) {

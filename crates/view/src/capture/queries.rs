@@ -60,16 +60,16 @@ pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromCluster {
         Query::Sent(query) if let Some(live) = live => {
             Details::Sent(Reader { world, live, nodes: &observer.nodes(world), recovered }.page(query))
         }
-        Query::History(record @ RecordRef::Stored { topic, partition, offset }) if let Some(live) = live => {
+        Query::History(RecordRef::Stored { topic, partition, offset }) if let Some(live) = live => {
             let mut reader = Reader { world, live, nodes: &observer.nodes(world), recovered };
-            Details::History(record.clone(), reader.history(topic, *partition, *offset))
+            Details::History(reader.history(topic, *partition, *offset))
         }
         Query::GroupTimeline(id) => {
             let group = live.and_then(|live| live.group(id));
             Details::GroupTimeline(group.map(|group| timeline(group, world.now())).unwrap_or_default().into())
         }
         Query::Sent(query) => Details::Sent(sent::page(query, ledger(world), &observer.nodes(world))),
-        Query::History(record) => Details::History(record.clone(), history(record, side, both, of_both)),
+        Query::History(record) => Details::History(history(record, side, both, of_both)),
         Query::Tape(query) => Details::Tape(record_tape::read(query, world, &observer.nodes(world), recovered)),
         Query::Flow(query) => {
             let graph = query.as_ref().map(|query| super::flow::capture(query, world, observer, recovered));
@@ -82,7 +82,7 @@ pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromCluster {
             let csv = charts(query, world, last_world, u64::MAX).to_csv();
             return FromCluster::Exported { name: name.into(), bytes: csv.into() };
         }
-        Query::Sequence(filter) => Details::Sequence(filter.clone(), observer.exchanges.sequence(filter, world)),
+        Query::Sequence(filter) => Details::Sequence(observer.exchanges.sequence(filter, world)),
         Query::Segments(topic) => {
             Details::Segments(segments::files(topic, world, &observer.nodes(world)).unwrap_or_default())
         }
@@ -94,9 +94,7 @@ pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromCluster {
         }
         Query::Security => Details::Security(observer.refusals.page(world).into()),
         Query::Share => Details::Share(shareable(both, of_both, record())),
-        Query::Complete { terminal, line } => {
-            Details::Completion { terminal: *terminal, line: line.clone(), completion: world.complete(*terminal, line) }
-        }
+        Query::Complete { terminal, line } => Details::Completion(world.complete(*terminal, line)),
         Query::Exchange { id } => observer.exchanges.details(*id),
         Query::Batch { topic, partition, offset } => {
             let nodes = nodes();
@@ -137,7 +135,7 @@ pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromCluster {
             let broker = nodes.metadata().and_then(|view| world.node(view.node_id));
             broker.map_or(unavailable("No broker is running."), |broker| {
                 let configs = broker.topic_configs(topic.as_deref()).iter().map(config).collect();
-                Details::Configs { topic: topic.clone(), configs }
+                Details::Configs(Rc::new(configs))
             })
         }
     };

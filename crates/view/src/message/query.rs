@@ -98,10 +98,10 @@ pub enum Details {
     Partition(PartitionDetails),
     Sent(SentPage),
     /// `None` if the history is unknown.
-    History(RecordRef, Option<RecordHistory>),
+    History(Option<RecordHistory>),
     Tape(RecordTape),
     Flow(Vec<Application>, Option<Flow>),
-    Sequence(SequenceFilter, Sequence),
+    Sequence(Sequence),
     Segments(SegmentFiles),
     Schemas(Rc<SchemaPage>),
     Samples(Rc<Samples>),
@@ -112,16 +112,9 @@ pub enum Details {
     Security(Rc<SecurityPage>),
     GroupTimeline(Rc<super::GroupTimeline>),
     Metrics(Rc<Charts>),
-    Configs {
-        topic: Option<Rc<str>>,
-        configs: Vec<Config>,
-    },
+    Configs(Rc<Vec<Config>>),
     Share(Share),
-    Completion {
-        terminal: u32,
-        line: Rc<str>,
-        completion: Completion,
-    },
+    Completion(Completion),
     /// The requested details are no longer available.
     Unavailable {
         reason: Rc<str>,

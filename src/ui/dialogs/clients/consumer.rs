@@ -6,16 +6,14 @@ use shore_base::Duration;
 use shore_lesson::Control;
 use shore_page_model::state::App;
 use shore_sim::settings::Unit;
-use shore_sim::{
-    Action, Assignor, ClientSpec, CommitTime, ConsumerSpec, GroupAction, GroupProtocol, Isolation, OnError,
-};
+use shore_sim::{Action, Assignor, ClientSpec, CommitTime, ConsumerSpec, GroupAction, GroupProtocol, Isolation, Value};
 use shore_view::demo;
 use shore_view::message::{Group, GroupType, SchemaFormat};
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
 use super::settings::{read_settings, remaining_fields, setting_field};
-use super::{OFF, ON, locked_fields_in_group, select_field};
+use super::{locked_fields_in_group, select_field};
 use crate::ui::context::use_ui;
 use crate::ui::dialogs::frame::{Form, Frame, Input, OnSubmit, expert_settings};
 use crate::ui::dialogs::records::TopicField;
@@ -106,20 +104,27 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
     let is_wrong_kind = existing.is_some_and(|existing| !existing.fits(chosen_protocol.unwrap_or(defaults.protocol)));
     let locked = existing.filter(|_| follows_lesson).map_or(&[][..], |existing| existing.locked_fields);
     let assignors = existing.filter(|_| !follows_lesson).map_or(&ASSIGNORS[..], |existing| &existing.assignor_choices);
+    let is_joining = existing.is_some();
     let oninput =
         move |event: InputEvent| typed_group.set(Some(event.target_unchecked_into::<HtmlInputElement>().value()));
     let onchange = move |event: Event| {
-        chosen_protocol.set(find_protocol(&event.target_unchecked_into::<HtmlSelectElement>().value()));
+        chosen_protocol.set(GroupProtocol::parse(&event.target_unchecked_into::<HtmlSelectElement>().value()).ok());
     };
     let onsubmit = {
         let defaults = defaults.clone();
         OnSubmit::from(move |form: Form| {
             let group = form.trimmed("group");
+            let topic = form.text("topic");
             let fits_name = group == defaults.group || defaults.name.starts_with(&format!("{group}-"));
             let base = ConsumerSpec {
                 name: if fits_name { defaults.name.clone() } else { String::new() },
                 group,
-                topics: vec![form.text("topic")],
+                // The field has one topic, but the subscription that the members share can have several.
+                topics: if defaults.topics.contains(&topic) && is_joining {
+                    defaults.topics.clone()
+                } else {
+                    vec![topic]
+                },
                 ..defaults.clone()
             };
             let consumer = read_consumer(&form, &base)?;
@@ -149,6 +154,9 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
             <div class="group-fields">{ for [html! {
                 <div class="group-fields" key={inherits_from}>
                     <TopicField topics={props.topics.clone()} selected={topic} />
+                    if is_joining && defaults.topics.len() > 1 {
+                        <p class="small muted">{ format!("The group reads {}.", defaults.topics.join(", ")) }</p>
+                    }
                     if !ui.guide.is_lesson && existing.is_none_or(|existing| existing.model.is_none()) {
                         { members_field(1, "1") }
                     }
@@ -168,10 +176,8 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
 
 fn members_field(members: usize, min: &'static str) -> Html {
     html! {
-        <label class="field"><span>{ "Members" }</span>
-            <Input kind="number" name="members" min={min.to_owned()} max={GroupAction::MAX_MEMBERS.to_string()}
-                value={members.to_string()} />
-        </label>
+        <Input label="Members" kind="number" name="members" min={min.to_owned()}
+            max={GroupAction::MAX_MEMBERS.to_string()} value={members.to_string()} />
     }
 }
 
@@ -206,7 +212,8 @@ pub fn GroupSettings(props: &GroupSettingsProps) -> Html {
             { expert_settings(false, other_consumer_fields(spec, &ASSIGNORS)) }
             <p class="small muted">
                 if has_differences { { format!("The members differ now. These are the settings of {}. ", spec.name) } }
-                { "All members get these settings. Those whose settings change restart." }
+                { "All members get these settings. Those whose settings change restart. With an instance id, each \
+                   member is static, and has its name as its id unless it had one before." }
             </p>
         </Frame>
     }
@@ -226,10 +233,6 @@ const PROTOCOLS: [(&str, GroupProtocol, &str); 3] = [
     ("consumer", GroupProtocol::Consumer, "consumer (KIP-848)"),
     ("share", GroupProtocol::Share, "share (a queue)"),
 ];
-
-fn find_protocol(name: &str) -> Option<GroupProtocol> {
-    PROTOCOLS.iter().find(|(known, ..)| *known == name).map(|(_, protocol, _)| *protocol)
-}
 
 /// The style sheet hides each element whose `data-protocols` lacks the chosen protocol.
 #[derive(PartialEq, Properties)]
@@ -253,24 +256,6 @@ pub(super) fn ProtocolField(props: &ProtocolProps) -> Html {
     let choices: Vec<_> = possible.map(|(name, _, text)| (*name, *text)).collect();
     let field = select_field("protocol", "Protocol", &choices, &props.protocol.to_string());
     html! { <div hidden={is_hidden} onchange={props.onchange.clone()}>{ field }</div> }
-}
-
-fn share_fields(spec: &ConsumerSpec) -> Html {
-    let modes = [(OFF, "after the work"), (ON, "when you press a button")];
-    html! {
-        <div data-protocols="share">
-            <div class="pair">
-                { select_field("manual", "Acknowledges", &modes, if spec.is_manual { ON } else { OFF }) }
-                <label class="field"><span>{ "Failed attempts (%)" }</span>
-                    <Input kind="number" name="fail-percent" min="0" max="100" value={spec.fail_percent.to_string()} />
-                </label>
-            </div>
-            <p class="small muted">
-                { "To try again, a share consumer releases the record. Otherwise it rejects it. A new share group \
-                    starts with the next new record (share.auto.offset.reset=latest)." }
-            </p>
-        </div>
-    }
 }
 
 /// The settings that every application has to choose.
@@ -313,15 +298,9 @@ pub(super) fn other_consumer_fields(spec: &ConsumerSpec, assignor_choices: &[&'s
         "group.id",
         "time.per.record.ms",
         "auto.commit.interval.ms",
-        "isolation.level",
         "partition.assignment.strategy",
     ];
-    let client = spec.clone().into();
     let assignors = spec.assignors.iter().map(|assignor| assignor.name()).collect::<Vec<_>>().join(",");
-    let error_policies = ERROR_POLICIES.map(|(name, _, text)| (name, text));
-    let policy = ERROR_POLICIES.iter().find(|(_, policy, _)| *policy == spec.on_error).map_or("", |(name, ..)| name);
-    let listeners = [(OFF, "none"), (ON, "commits when partitions are revoked")];
-    let listener = if spec.commits_on_revoke { ON } else { OFF };
     let schema = spec.schema.as_deref().map(|text| SchemaFormat::Avro.indent(text));
     let schema = html! {
         <div data-protocols="classic consumer">
@@ -333,35 +312,19 @@ pub(super) fn other_consumer_fields(spec: &ConsumerSpec, assignor_choices: &[&'s
             <LoginFields login={spec.login.clone()} />
             // An empty schema field matters least, so it comes last.
             if spec.schema.is_some() { { schema.clone() } }
-            { setting_field(&client, "isolation.level") }
-            <div data-protocols="classic consumer">
-                { select_field("commit-on-revoke", "Rebalance listener", &listeners, listener) }
-            </div>
-            <div class="pair">
-                <label class="field"><span>{ "Fails on records with" }</span>
-                    <Input name="fails-on" placeholder="nothing" value={spec.fails_on.clone().unwrap_or_default()} />
-                </label>
-                { select_field("on-error", "After an error", &error_policies, policy) }
-            </div>
-            { share_fields(spec) }
-            <p class="small muted" data-protocols="classic consumer">
-                { "The dead letter topic of a topic such as orders is orders-dead." }
-            </p>
             <div data-protocols="classic">
                 { select_field("assignors", "Assignors", &assignor_choices, &assignors) }
                 <p class="small muted">{ "All members of a group need one assignor in common." }</p>
             </div>
-            { remaining_fields(&client, &placed) }
+            { remaining_fields(&spec.clone().into(), &placed) }
+            <p class="small muted" data-protocols="share">
+                { "To try again, a share consumer releases the record. Otherwise it rejects it. A new share group \
+                    starts with the next new record (share.auto.offset.reset=latest)." }
+            </p>
             if spec.schema.is_none() { { schema } }
         </>
     }
 }
-
-const ERROR_POLICIES: [(&str, OnError, &str); 3] = [
-    ("retry", OnError::Retry, "try again"),
-    ("skip", OnError::Skip, "skip the record"),
-    ("dead-letter", OnError::DeadLetter, "copy it to the dead letter topic"),
-];
 
 /// Reads the settings from the form, and takes the remaining ones from `old`.
 pub(super) fn read_consumer(form: &Form, old: &ConsumerSpec) -> Option<ConsumerSpec> {
@@ -369,24 +332,11 @@ pub(super) fn read_consumer(form: &Form, old: &ConsumerSpec) -> Option<ConsumerS
     let commit = form.text("commit");
     let commit_seconds = form.text("every").parse().unwrap_or(DEFAULT_COMMIT_SECONDS);
     let commit_interval = Duration::from_millis((commit_seconds * 1_000.0).round() as u64);
-    let on_error = form.text("on-error");
     Some(ConsumerSpec {
-        is_manual: form.text("manual") == ON,
-        fail_percent: form.text("fail-percent").parse().unwrap_or(0),
         auto_commit: (commit == AT_INTERVALS).then_some(commit_interval),
-        commit: match &*commit {
-            BEFORE => Some(CommitTime::Before),
-            AFTER => Some(CommitTime::After),
-            _ => None,
-        },
+        commit: CommitTime::parse(&commit).ok(),
         commit_every: (commit == MANUALLY).then_some(commit_interval),
-        commits_on_revoke: form.text("commit-on-revoke") == ON,
         schema: form.optional("schema"),
-        fails_on: form.optional("fails-on"),
-        on_error: ERROR_POLICIES
-            .iter()
-            .find(|(name, ..)| *name == on_error)
-            .map_or(old.on_error, |(_, policy, _)| *policy),
         login: read_login(form, &old.login),
         ..spec
     })

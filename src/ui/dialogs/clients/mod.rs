@@ -15,11 +15,9 @@ use self::consumer::{ASSIGNORS, ProtocolField, common_consumer_fields, other_con
 pub use self::consumer::{AddConsumer, ExistingGroup, GroupSettings};
 pub use self::producer::{AddProcessor, AddProducer};
 use self::producer::{LoadFields, common_producer_fields, other_producer_fields, read_producer};
+pub use self::settings::setting_rows;
 use super::frame::{Form, Frame, OnSubmit, expert_settings};
 use super::use_preset;
-
-const ON: &str = "on";
-const OFF: &str = "off";
 
 #[derive(PartialEq, Properties)]
 pub struct SettingsProps {

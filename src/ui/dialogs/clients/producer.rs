@@ -37,39 +37,31 @@ pub fn AddProducer(props: &ProducerProps) -> Html {
     let onsubmit = {
         let defaults = defaults.clone();
         OnSubmit::from(move |form: Form| {
-            let id = form.trimmed("transactional");
-            let transactions = (!id.is_empty()).then(|| transactions(&form, id));
-            let topic = form.text("topic");
-            Some(Action::add(ProducerSpec { topic, transactions, ..read_producer(&form, &defaults)? }).into())
+            let producer = ProducerSpec { topic: form.text("topic"), ..defaults.clone() };
+            Some(Action::add(read_producer(&form, &producer)?).into())
         })
     };
+    let is_unfolded = defaults.format.is_some() || defaults.login != Login::default();
+    // Only a producer with transactions has their fields. They have no effect while the id is empty.
+    let transactions =
+        defaults.transactions.clone().or(Some(TransactionSpec { abort_percent: 20, ..Default::default() }));
     html! {
         <Frame title="Add a producer" action="Add" {onsubmit}>
             <TopicField topics={props.topics.clone()} selected={Rc::from(&*defaults.topic)} />
             { common_producer_fields(&defaults) }
             <LoadFields spec={defaults.clone()} now={props.now} />
-            { expert_settings(defaults.format.is_some() || defaults.login != Login::default(), html! {
-                <>
-                    { other_producer_fields(&defaults) }
-                    <label class="field"><span>{ "Transactional id" }</span>
-                        <input type="text" name="transactional" autocomplete="off" placeholder="none" />
-                        <small>{ "With an id, the producer sends its records in transactions." }</small>
-                    </label>
-                    { transaction_fields(&TransactionSpec { abort_percent: 20, ..TransactionSpec::new("") }) }
-                </>
-            }) }
+            { expert_settings(is_unfolded, other_producer_fields(&ProducerSpec { transactions, ..defaults })) }
         </Frame>
     }
 }
 
 pub(super) fn common_producer_fields(spec: &ProducerSpec) -> Html {
-    let acks = [("all", "all in-sync replicas (acks=all)"), ("1", "the leader (acks=1)"), ("0", "nobody (acks=0)")];
     let idempotence = [("true", "on"), ("false", "off")];
     html! {
         <>
             <div class="pair">
                 { setting_field(&spec.clone().into(), "records.per.second") }
-                { select_field("acks", "Acknowledged by", &acks, &spec.acks.to_string()) }
+                { setting_field(&spec.clone().into(), "acks") }
             </div>
             { select_field("idempotence", "Idempotence", &idempotence, &spec.idempotence.to_string()) }
             <p class="small muted">
@@ -100,32 +92,24 @@ pub(super) fn LoadFields(LoadProps { spec, now }: &LoadProps) -> Html {
         <div class="load-fields" hidden={ui.guide.is_lesson}>
             <div class="pair">
                 { setting_field(&spec.clone().into(), "record.size") }
-                <label class="field"><span>{ "Share of one hot key (%)" }</span>
-                    <Input kind="number" name="hot-share" min="0" max="100" placeholder="no hot key"
-                        value={hot_share} />
-                </label>
+                <Input label="Share of one hot key (%)" kind="number" name="hot-share" min="0" max="100"
+                    placeholder="no hot key" value={hot_share} />
             </div>
             <div class="pair burst">
-                <label class="field"><span>{ "Burst (records/s)" }</span>
-                    <Input kind="number" name="burst-rate" min="0" max="10000" step="0.001" placeholder="no burst"
-                        value={burst_rate} />
-                </label>
-                <label class="field"><span>{ "From second" }</span>
-                    <Input unit={Unit::Seconds} name="burst-at" min="0" max="31536000" step="0.001"
-                        value={burst_start} />
-                </label>
-                <label class="field"><span>{ "For seconds" }</span>
-                    <Input unit={Unit::Seconds} name="burst-for" min="0" max="86400" step="0.001"
-                        value={burst_length} />
-                </label>
+                <Input label="Burst (records/s)" kind="number" name="burst-rate" min="0" max="10000" step="0.001"
+                    placeholder="no burst" value={burst_rate} />
+                <Input label="From second" unit={Unit::Seconds} name="burst-at" min="0" max="31536000" step="0.001"
+                    value={burst_start} />
+                <Input label="For seconds" unit={Unit::Seconds} name="burst-for" min="0" max="86400" step="0.001"
+                    value={burst_length} />
             </div>
         </div>
     }
 }
 
-/// The remaining settings of a producer, except for its topic and its transactions.
+/// The remaining settings of a producer, except for its topic.
 pub(super) fn other_producer_fields(spec: &ProducerSpec) -> Html {
-    let placed = ["records.per.second", "record.size", "acks", "enable.idempotence", "transactional.id"];
+    let placed = ["records.per.second", "record.size", "acks", "enable.idempotence"];
     html! {
         <>
             <LoginFields login={spec.login.clone()} />
@@ -148,7 +132,9 @@ fn format_fields(spec: &ProducerSpec) -> Html {
 
 /// Reads the settings from the form, and takes the remaining ones from `old`.
 pub(super) fn read_producer(form: &Form, old: &ProducerSpec) -> Option<ProducerSpec> {
-    let ClientSpec::Producer(spec) = read_settings(form, old.clone().into())? else { return None };
+    let with_id = |id| TransactionSpec { id, ..old.transactions.clone().unwrap_or_default() };
+    let base = ProducerSpec { transactions: form.optional_name("transactional-id").map(with_id), ..old.clone() };
+    let ClientSpec::Producer(spec) = read_settings(form, base.into())? else { return None };
     let thousandths = |name| form.text(name).parse().ok().map(|value: f64| (value * 1_000.0).round() as u64);
     let rate = |name| thousandths(name).map(Rate::per_1000_seconds);
     let time = |name| Duration::from_millis(thousandths(name).unwrap_or(0));
@@ -167,27 +153,6 @@ pub(super) fn read_producer(form: &Form, old: &ProducerSpec) -> Option<ProducerS
 
 fn per_second(rate: Rate) -> String {
     (rate.in_1000_seconds() as f64 / 1_000.0).to_string()
-}
-
-fn transactions(form: &Form, id: String) -> TransactionSpec {
-    TransactionSpec {
-        records: form.text("records").parse().unwrap_or(5),
-        abort_percent: form.text("aborts").parse().unwrap_or(0),
-        ..TransactionSpec::new(id)
-    }
-}
-
-fn transaction_fields(spec: &TransactionSpec) -> Html {
-    html! {
-        <div class="pair">
-            <label class="field"><span>{ "Records per transaction" }</span>
-                <Input kind="number" name="records" min="1" max="1000" value={spec.records.to_string()} />
-            </label>
-            <label class="field"><span>{ "Aborted transactions (%)" }</span>
-                <Input kind="number" name="aborts" min="0" max="100" value={spec.abort_percent.to_string()} />
-            </label>
-        </div>
-    }
 }
 
 #[derive(PartialEq, Properties)]
@@ -211,14 +176,14 @@ pub fn AddProcessor(props: &TopicsProps) -> Html {
     let pace =
         Some(defaults.records_per_second).filter(|pace| *pace > 0).map_or(String::new(), |pace| pace.to_string());
     let name = defaults.name.clone();
+    let field = |name| setting_field(&defaults.clone().into(), name);
     let onsubmit = OnSubmit::from(move |form: Form| {
         let processor = ProcessorSpec {
-            transactions: transactions(&form, form.trimmed("transactional")),
             records_per_second: form.text("pace").parse().unwrap_or(0),
             session_timeout: demo::SESSION_TIMEOUT,
-            ..ProcessorSpec::new(&name, form.trimmed("group"), form.text("from"), form.text("to"))
+            ..ProcessorSpec::new(&name, "group", &form.text("from"), &form.text("to"))
         };
-        Some(Action::add(processor).into())
+        Some(Action::Add(read_settings(&form, processor.into())?).into())
     });
     html! {
         <Frame title="Add a processor" action="Add" {onsubmit}>
@@ -233,17 +198,13 @@ pub fn AddProcessor(props: &TopicsProps) -> Html {
                     selected={Rc::from(&*defaults.to)} />
             </div>
             <div class="pair">
-                <label class="field"><span>{ "Group" }</span>
-                    <Input name="group" value={defaults.group.clone()} />
-                </label>
-                <label class="field"><span>{ "Transactional id" }</span>
-                    <Input name="transactional" placeholder="automatic" value={defaults.transactions.id.clone()} />
-                </label>
+                { field("group.id") }
+                <Input label="Transactional id" name="transactional-id" placeholder="automatic"
+                    value={defaults.transactions.id.clone()} />
             </div>
-            { transaction_fields(&defaults.transactions) }
-            <label class="field"><span>{ "Records per second" }</span>
-                <Input kind="number" name="pace" min="1" max="10000" placeholder="unlimited" value={pace} />
-            </label>
+            <div class="pair">{ field("records.per.transaction") }{ field("aborted.transactions.percent") }</div>
+            <Input label="Records per second" kind="number" name="pace" min="1" max="10000" placeholder="unlimited"
+                value={pace} />
         </Frame>
     }
 }

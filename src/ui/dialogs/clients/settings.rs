@@ -2,6 +2,7 @@
 
 use shore_sim::settings::{Kind, SETTINGS, Setting, Unit};
 use shore_sim::{ClientSpec, ConsumerSpec, GroupProtocol};
+use shore_view::text;
 use yew::prelude::*;
 
 use super::select;
@@ -16,6 +17,22 @@ pub(super) fn setting_field(client: &ClientSpec, name: &str) -> Html {
 pub(super) fn remaining_fields(client: &ClientSpec, placed: &[&str]) -> Html {
     let remaining = SETTINGS.iter().filter(|it| it.value(client).is_some() && !placed.contains(&it.name));
     html! { <div class="pair settings">{ for remaining.map(|setting| field(client, setting)) }</div> }
+}
+
+/// The label and the value of each setting that has an effect on the client, for its panel.
+pub fn setting_rows(client: &ClientSpec) -> impl Iterator<Item = (&'static str, String)> {
+    SETTINGS.iter().filter(|setting| setting.applies_to(client)).filter_map(|setting| {
+        let value = shown_value(client, setting);
+        let shown = match (setting.kind, value.parse::<u64>()) {
+            _ if value.is_empty() => setting.placeholder?.to_owned(),
+            (Kind::Number { unit: Some(Unit::Millis), .. }, Ok(millis)) => text::duration(millis * 1_000),
+            (Kind::Number { unit: Some(Unit::Bytes), .. }, Ok(bytes)) => text::size(bytes),
+            (Kind::TimePerRecord, _) => format!("{value} ms"),
+            (Kind::Assignors, _) => value.replace("org.apache.kafka.clients.consumer.", " ").replace("Assignor", ""),
+            _ => setting.choice_label(&value).to_owned(),
+        };
+        Some((setting.label, shown))
+    })
 }
 
 /// Applies each setting for which the form has a field. `None` while one is invalid, which that field reports.
@@ -48,15 +65,10 @@ fn field(client: &ClientSpec, setting: &'static Setting) -> Html {
         }
         Kind::PerSecond => html! { <Input kind="number" {name} min="0" max="10000" step="0.001" {value} /> },
         Kind::Id | Kind::Assignors => html! { <Input {name} {placeholder} {value} /> },
-        Kind::Flag => select(name, &[("true", "on"), ("false", "off")], &value),
-        Kind::Zone => {
-            let racks = [("false", "none: fetches from leaders"), ("true", "its zone: can fetch from followers")];
-            select(name, &racks, &(!value.is_empty()).to_string())
-        }
-        Kind::Choice(choices) => {
+        Kind::Flag | Kind::Zone | Kind::Choice(_) => {
             let unset = placeholder.map(|meaning| ("", meaning));
-            let choices: Vec<_> = unset.into_iter().chain(choices.iter().map(|choice| (*choice, *choice))).collect();
-            select(name, &choices, &value)
+            let choices = setting.choices().into_iter().map(|choice| (choice, setting.choice_label(choice)));
+            select(name, &unset.into_iter().chain(choices).collect::<Vec<_>>(), &value)
         }
     };
     html! {
@@ -70,7 +82,8 @@ fn field(client: &ClientSpec, setting: &'static Setting) -> Html {
 /// A default that has a placeholder is shown as an empty field.
 fn shown_value(client: &ClientSpec, setting: &Setting) -> String {
     let is_empty = setting.placeholder.is_some() && setting.is_default(client);
-    setting.value(client).filter(|_| !is_empty).unwrap_or_default()
+    let value = setting.value(client).filter(|_| !is_empty).unwrap_or_default();
+    if setting.kind == Kind::Zone { (!value.is_empty()).to_string() } else { value }
 }
 
 /// The protocols with which a consumer has this setting. The style sheet hides its field with the others.

@@ -93,10 +93,8 @@ pub fn SendRecord(props: &SendProps) -> Html {
                 <div>
                     <div class="pair">
                         <TopicField topics={names} selected={(*selected).clone()} {onchange} />
-                        <label class="field"><span>{ "Partition" }</span>
-                            <Input key={&*topic} kind="number" name="partition" min="0" value={partition}
-                                max={partitions.saturating_sub(1).to_string()} placeholder="automatic" />
-                        </label>
+                        <Input label="Partition" key={&*topic} kind="number" name="partition" min="0" value={partition}
+                            max={partitions.saturating_sub(1).to_string()} placeholder="automatic" />
                     </div>
                     { key.key_field(has_formats) }
                     { value.value_field(*is_tombstone) }

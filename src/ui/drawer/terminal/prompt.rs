@@ -6,7 +6,7 @@ use std::rc::Rc;
 use shore_page_model::state::{Menu, Msg, TerminalMsg};
 use shore_sim::{Action, TerminalAction};
 use shore_tools::shell::TerminalView;
-use shore_view::message::Query;
+use shore_view::message::{Details, Query};
 use web_sys::{HtmlElement, HtmlTextAreaElement, ScrollIntoViewOptions, ScrollLogicalPosition};
 use yew::prelude::*;
 
@@ -201,14 +201,20 @@ impl Keyboard {
             }
             // Tab is the console producer's default separator between key and value.
             (Key::Tab, None) if view.running.is_some() => self.edit(format!("{draft}\t").into()),
-            (Key::Tab, None) => {
-                self.ui.link.query(Query::Complete { terminal, line: draft.clone() });
-            }
+            (Key::Tab, None) => wasm_bindgen_futures::spawn_local(self.clone().complete(draft)),
             (Key::Up, None) if view.running.is_none() => self.recall(1),
             (Key::Down, None) if view.running.is_none() => self.recall(-1),
             (Key::Up | Key::Down | Key::Escape, None) => return false,
         }
         true
+    }
+
+    async fn complete(self, line: Rc<str>) {
+        let terminal = self.props.view.number;
+        if let Ok(Details::Completion(found)) = self.ui.link.ask(Query::Complete { terminal, line: line.clone() }).await
+        {
+            self.send(TerminalMsg::Complete(terminal, line, found));
+        }
     }
 
     fn submit(&self, action: TerminalAction) {

@@ -5,69 +5,62 @@ use shore_base::{Duration, Instant};
 use shore_client::GroupProtocol::{self, Classic, Consumer, Share};
 use shore_client::{Assignor, ClientConfig, ConsumerConfig, Isolation, OffsetReset};
 use shore_engine::action::syntax::{Fields, Line, ParseActionError};
-use shore_engine::action::values::{Value, ValueError};
+use shore_engine::action::values::{Field, Value, ValueError};
 
 use super::ConsumerApp;
 use super::deserializer::Deserializer;
 use crate::apps::login::Login;
-use crate::apps::spec::{AppSpec, check_timeout, read_name, unless_default};
+use crate::apps::spec::{AppSpec, check_timeout, read_name, settings};
 
-/// A client that reads as a member of a group.
-#[derive(Clone, Debug, PartialEq)]
-pub struct ConsumerSpec {
-    /// The `client.id`, by which actions find the consumer.
-    pub name: String,
-    /// `group.id`
-    pub group: String,
-    /// The topics to subscribe to.
-    pub topics: Vec<String>,
-    /// `group.protocol`, or a share consumer. Each protocol has only some of the other settings.
-    pub protocol: GroupProtocol,
-    /// `group.remote.assignor`
-    pub remote_assignor: Option<String>,
-    /// The number of records that the application processes in a second; 0 for no limit.
-    pub pace: Rate,
-    /// `partition.assignment.strategy`, in order of preference.
-    pub assignors: Vec<Assignor>,
-    /// `auto.offset.reset`
-    pub reset: OffsetReset,
-    /// `isolation.level`
-    pub isolation: Isolation,
-    /// `auto.commit.interval.ms`. Without this or a setting below, only [`crate::ClientAction::Commit`] commits.
-    pub auto_commit: Option<Duration>,
-    /// Commits the records of every poll. Replaces automatic commits.
-    pub commit: Option<CommitTime>,
-    /// The application itself commits at this interval. Replaces automatic commits.
-    pub commit_every: Option<Duration>,
-    /// The application has a rebalance listener that commits when partitions are revoked.
-    pub commits_on_revoke: bool,
-    /// `fetch.min.bytes`
-    pub fetch_min_bytes: u32,
-    /// `fetch.max.wait.ms`
-    pub fetch_max_wait: Duration,
-    /// `client.rack` is the zone of the consumer.
-    pub is_rack_aware: bool,
-    /// `max.poll.records`. With `None`, it depends on the pace, and is at most Kafka's default.
-    pub max_poll_records: Option<u32>,
-    /// `max.poll.interval.ms`
-    pub max_poll_interval: Duration,
-    /// `session.timeout.ms`
-    pub session_timeout: Duration,
-    /// `group.instance.id`, which makes the consumer a static member.
-    pub instance_id: Option<String>,
-    /// The application fails on records whose value contains this string.
-    pub fails_on: Option<String>,
-    /// An Avro reader schema. The application fails on the values that it cannot read.
-    pub schema: Option<String>,
-    /// What happens to the records on which the application fails.
-    pub on_error: OnError,
-    /// A share consumer fails on this percentage of its deliveries.
-    pub fail_percent: u64,
-    /// A share consumer holds each record until [`crate::ClientAction::Acknowledge`].
-    pub is_manual: bool,
-    /// A share consumer renews the locks of its records while it holds them.
-    pub renews: bool,
-    pub login: Login,
+settings! {
+    /// A client that reads as a member of a group. [`crate::settings`] has Kafka's names of its configs.
+    pub struct ConsumerSpec {
+        name: String = String::new(),
+        group: String = String::new() => required "group",
+        /// The topics to subscribe to.
+        topics: Vec<String> = Vec::new() => required "topics",
+        /// The number of records that the application processes in a second; 0 for no limit.
+        pace: Rate = Rate::default() => usual "pace",
+        /// Each protocol has only some of the other settings.
+        protocol: GroupProtocol = Classic => rare "protocol",
+        remote_assignor: Option<String> = None => rare "remote-assignor",
+        /// A share consumer fails on this percentage of its deliveries.
+        fail_percent: u64 = 0 => rare "fail-percent",
+        /// A share consumer holds each record until [`crate::ClientAction::Acknowledge`].
+        is_manual: bool = false => rare "manual",
+        /// A share consumer renews the locks of its records while it holds them.
+        renews: bool = false => rare "renew",
+        /// In order of preference.
+        assignors: Vec<Assignor> = vec![Assignor::Range, Assignor::CooperativeSticky] => usual "assignors",
+        /// Unlike Kafka's consumer, it reads everything from the start by default.
+        reset: OffsetReset = OffsetReset::Earliest => usual "reset",
+        isolation: Isolation = Isolation::ReadUncommitted => usual "isolation",
+        /// Without this, `commit` or `commit_every`, only [`crate::ClientAction::Commit`] commits.
+        auto_commit: Option<Duration> = Some(Duration::from_secs(5)) => usual "auto-commit" as AutoCommit,
+        /// Commits the records of every poll. Replaces automatic commits.
+        commit: Option<CommitTime> = None => rare "commit",
+        session_timeout: Duration = Duration::from_secs(45) => usual "session-timeout",
+        /// It makes the consumer a static member.
+        instance_id: Option<String> = None => rare "instance",
+        /// The application fails on records whose value contains this string.
+        fails_on: Option<String> = None => rare "fails-on",
+        /// An Avro reader schema. The application fails on the values that it cannot read.
+        schema: Option<String> = None => rare "schema",
+        /// What happens to the records on which the application fails.
+        on_error: OnError = OnError::Retry => usual "on-error",
+        /// The application itself commits at this interval. Replaces automatic commits.
+        commit_every: Option<Duration> = None => rare "commit-every",
+        /// The application has a rebalance listener that commits when partitions are revoked.
+        commits_on_revoke: bool = false => rare "commit-on-revoke",
+        fetch_min_bytes: u32 = ConsumerConfig::default().fetch_min_bytes.unsigned_abs() => rare "fetch-min-bytes",
+        fetch_max_wait: Duration = ConsumerConfig::default().fetch_max_wait => rare "fetch-max-wait",
+        /// `client.rack` is the zone of the consumer.
+        is_rack_aware: bool = false => rare "rack-aware",
+        /// With `None`, it depends on the pace, and is at most Kafka's default.
+        max_poll_records: Option<u32> = None => rare "max-poll-records",
+        max_poll_interval: Duration = ConsumerConfig::default().max_poll_interval => rare "max-poll-interval",
+        login: Login = Login::default(),
+    }
 }
 
 /// When an application commits the records that it has polled.
@@ -158,38 +151,8 @@ impl ConsumerSpec {
         LIMITED_FIELDS.iter().all(|(limited, protocols, _)| *limited != name || protocols.contains(&self.protocol))
     }
 
-    /// Reads everything from the start. Everything else is Kafka's default.
     pub fn new(name: impl Into<String>, group: impl Into<String>, topic: impl Into<String>) -> Self {
-        let defaults = ConsumerConfig::default();
-        Self {
-            name: name.into(),
-            group: group.into(),
-            topics: vec![topic.into()],
-            protocol: GroupProtocol::Classic,
-            remote_assignor: None,
-            pace: Rate::default(),
-            assignors: vec![Assignor::Range, Assignor::CooperativeSticky],
-            reset: OffsetReset::Earliest,
-            isolation: Isolation::ReadUncommitted,
-            auto_commit: Some(Duration::from_secs(5)),
-            session_timeout: Duration::from_secs(45),
-            instance_id: None,
-            commit: None,
-            commit_every: None,
-            commits_on_revoke: false,
-            fetch_min_bytes: defaults.fetch_min_bytes.unsigned_abs(),
-            fetch_max_wait: defaults.fetch_max_wait,
-            is_rack_aware: false,
-            max_poll_records: None,
-            max_poll_interval: defaults.max_poll_interval,
-            fails_on: None,
-            schema: None,
-            on_error: OnError::Retry,
-            fail_percent: 0,
-            is_manual: false,
-            renews: false,
-            login: Login::default(),
-        }
+        Self { name: name.into(), group: group.into(), topics: vec![topic.into()], ..Self::default() }
     }
 
     /// Refuses settings with which a consumer cannot run.
@@ -241,14 +204,6 @@ impl AppSpec for ConsumerSpec {
         "restart-consumer name=a group=g topics=x pace=0 assignors=cooperative-sticky reset=earliest isolation=read_uncommitted auto-commit=5s session-timeout=45s on-error=retry",
     ];
 
-    fn name(&self) -> &str {
-        &self.name
-    }
-
-    fn set_name(&mut self, name: String) {
-        self.name = name;
-    }
-
     fn name_prefix(&self) -> String {
         self.group.clone()
     }
@@ -269,90 +224,29 @@ impl AppSpec for ConsumerSpec {
     }
 
     fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
-        Self::read_settings(read_name(fields)?, fields)
+        Ok(Self { name: read_name(fields)?, ..*fields.require::<Box<Self>>("settings")? })
     }
 
     fn write(&self, line: Line) -> Line {
-        self.write_settings(line.field("name", &self.name))
+        line.field("name", &self.name).field("settings", &Box::new(self.clone()))
     }
 }
 
-impl ConsumerSpec {
-    /// Reads all fields but the name.
-    pub(crate) fn read_settings(name: String, fields: &mut Fields) -> Result<Self, ParseActionError> {
-        let mut spec = Self::new(name, fields.require::<String>("group")?, "");
-        spec.topics = fields.require("topics")?;
-        fields.set("pace", &mut spec.pace)?;
-        fields.set("protocol", &mut spec.protocol)?;
-        for (name, _, remedy) in LIMITED_FIELDS.iter().filter(|(name, ..)| !spec.has_field(name)) {
-            if fields.contains(name) {
-                return Err(fields.error(format!("protocol={} has no {name}; {remedy}", spec.protocol)));
-            }
+/// All fields but the name, which `set-group` does not have.
+impl Field for Box<ConsumerSpec> {
+    fn read(fields: &mut Fields, _: &'static str) -> Result<Option<Self>, ParseActionError> {
+        let limited: Vec<_> = LIMITED_FIELDS.iter().filter(|(name, ..)| fields.contains(name)).collect();
+        let mut spec = ConsumerSpec::default().read_fields(fields)?;
+        spec.login = Login::default().read_fields(fields)?;
+        match limited.into_iter().find(|(name, ..)| !spec.has_field(name)) {
+            Some((name, _, remedy)) => Err(fields.error(format!("protocol={} has no {name}; {remedy}", spec.protocol))),
+            None => Ok(Some(Self::new(spec))),
         }
-        fields.set("remote-assignor", &mut spec.remote_assignor)?;
-        fields.set("fail-percent", &mut spec.fail_percent)?;
-        fields.set("manual", &mut spec.is_manual)?;
-        fields.set("renew", &mut spec.renews)?;
-        fields.set("assignors", &mut spec.assignors)?;
-        fields.set("reset", &mut spec.reset)?;
-        fields.set("isolation", &mut spec.isolation)?;
-        if let Some(AutoCommit(interval)) = fields.get("auto-commit")? {
-            spec.auto_commit = interval;
-        }
-        fields.set("commit", &mut spec.commit)?;
-        fields.set("commit-every", &mut spec.commit_every)?;
-        fields.set("commit-on-revoke", &mut spec.commits_on_revoke)?;
-        fields.set("fetch-min-bytes", &mut spec.fetch_min_bytes)?;
-        fields.set("fetch-max-wait", &mut spec.fetch_max_wait)?;
-        fields.set("rack-aware", &mut spec.is_rack_aware)?;
-        fields.set("max-poll-records", &mut spec.max_poll_records)?;
-        fields.set("max-poll-interval", &mut spec.max_poll_interval)?;
-        fields.set("session-timeout", &mut spec.session_timeout)?;
-        fields.set("instance", &mut spec.instance_id)?;
-        fields.set("fails-on", &mut spec.fails_on)?;
-        fields.set("schema", &mut spec.schema)?;
-        fields.set("on-error", &mut spec.on_error)?;
-        spec.login = Login::read(fields)?;
-        Ok(spec)
     }
 
-    pub(crate) fn write_settings(&self, line: Line) -> Line {
-        let assignors = if self.has_field("assignors") { self.assignors.clone() } else { Vec::new() };
-        let line = line
-            .field("group", &self.group)
-            .field("topics", &self.topics)
-            .field("pace", &self.pace)
-            .field("protocol", &Some(self.protocol).filter(|protocol| *protocol != Classic))
-            .field("remote-assignor", &self.remote_assignor.clone().filter(|_| self.has_field("remote-assignor")))
-            .field(
-                "fail-percent",
-                &Some(self.fail_percent).filter(|percent| *percent > 0 && self.has_field("fail-percent")),
-            )
-            .field("manual", &(self.is_manual && self.has_field("manual")).then_some(true))
-            .field("renew", &(self.renews && self.has_field("renew")).then_some(true))
-            .field("assignors", &assignors)
-            .field("reset", &self.has_field("reset").then_some(self.reset))
-            .field("isolation", &self.has_field("isolation").then_some(self.isolation))
-            .field("auto-commit", &self.has_field("auto-commit").then_some(AutoCommit(self.auto_commit)))
-            .field("commit", &self.commit.filter(|_| self.has_field("commit")))
-            .field("session-timeout", &self.has_field("session-timeout").then_some(self.session_timeout))
-            .field("instance", &self.instance_id.clone().filter(|_| self.has_field("instance")))
-            .field("fails-on", &self.fails_on)
-            .field("schema", &self.schema.clone().filter(|_| self.has_field("schema")))
-            .field("on-error", &self.on_error);
-        let line = self.login.write(line);
-        if self.protocol == Share {
-            return line;
-        }
-        // Few consumers change these settings. Omitting their defaults keeps shared links short.
-        let defaults = Self::new("", "", "");
-        line.field("commit-every", &self.commit_every)
-            .field("commit-on-revoke", &self.commits_on_revoke.then_some(true))
-            .field("fetch-min-bytes", &unless_default(self.fetch_min_bytes, defaults.fetch_min_bytes))
-            .field("fetch-max-wait", &unless_default(self.fetch_max_wait, defaults.fetch_max_wait))
-            .field("rack-aware", &self.is_rack_aware.then_some(true))
-            .field("max-poll-records", &self.max_poll_records)
-            .field("max-poll-interval", &unless_default(self.max_poll_interval, defaults.max_poll_interval))
+    fn write(&self, _: &str, line: &mut Line) {
+        line.omitted = LIMITED_FIELDS.iter().map(|(name, ..)| *name).filter(|name| !self.has_field(name)).collect();
+        *line = self.login.write_fields(self.write_fields(std::mem::take(line)));
     }
 }
 

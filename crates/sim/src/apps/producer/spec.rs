@@ -14,51 +14,44 @@ use super::{ProducerApp, serializer};
 use crate::action::FormatName;
 use crate::apps::generator::Generator;
 use crate::apps::login::Login;
-use crate::apps::spec::{AppSpec, check_timeout, read_name, unless_default};
+use crate::apps::spec::{AppSpec, check_timeout, settings};
 use crate::apps::transactions::TransactionSpec;
 
-/// A client that produces generated records.
-#[derive(Clone, Debug, PartialEq)]
-pub struct ProducerSpec {
-    /// The `client.id`, by which actions find the producer.
-    pub name: String,
-    pub topic: String,
-    pub rate: Rate,
-    pub generator: Generator,
-    /// The format of the generated values. `None` for plain text or JSON, without the registry.
-    pub format: Option<Format>,
-    /// Selects fields of the generated values. `None` for all of them.
-    pub schema: Option<String>,
-    /// The number of different keys; 0 for records without a key.
-    pub keys: u32,
-    pub hot_key: Option<HotKey>,
-    /// The size of each value in bytes. With `None`, the generator decides it.
-    pub size: Option<u32>,
-    pub burst: Option<Burst>,
-    /// The producer generates no more records once it has sent this many.
-    pub limit: Option<u64>,
-    pub acks: Acks,
-    /// `enable.idempotence`. It has no effect without `acks=all`.
-    pub idempotence: bool,
-    /// `linger.ms`
-    pub linger: Duration,
-    /// `batch.size`
-    pub batch_bytes: u32,
-    pub compression: Codec,
-    /// `request.timeout.ms`
-    pub request_timeout: Duration,
-    /// `delivery.timeout.ms`
-    pub delivery_timeout: Duration,
-    pub retries: u32,
-    /// `max.in.flight.requests.per.connection`
-    pub max_in_flight: u32,
-    /// `buffer.memory`
-    pub buffer_bytes: u64,
-    /// `max.block.ms`
-    pub max_block: Duration,
-    /// Needs idempotence and `acks=all`.
-    pub transactions: Option<TransactionSpec>,
-    pub login: Login,
+settings! {
+    /// A client that produces generated records. [`crate::settings`] has Kafka's names of its configs.
+    pub struct ProducerSpec {
+        name: String = String::new() => usual "name",
+        topic: String = String::new() => required "topic",
+        rate: Rate = Rate::per_second(1) => usual "rate",
+        generator: Generator = Generator::Orders => usual "generator",
+        /// The format of the generated values. `None` for plain text or JSON, without the registry.
+        format: Option<Format> = None,
+        /// Selects fields of the generated values. `None` for all of them.
+        schema: Option<String> = None => rare "schema",
+        /// The number of different keys; 0 for records without a key.
+        keys: u32 = 20 => usual "keys",
+        hot_key: Option<HotKey> = None,
+        /// The size of each value in bytes. With `None`, the generator decides it.
+        size: Option<u32> = None => rare "size",
+        burst: Option<Burst> = None,
+        /// The producer generates no more records once it has sent this many.
+        limit: Option<u64> = None => rare "limit",
+        acks: Acks = Acks::All => usual "acks",
+        /// It has no effect without `acks=all`.
+        idempotence: bool = true => usual "idempotence",
+        linger: Duration = Duration::from_millis(5) => usual "linger",
+        batch_bytes: u32 = 16_384 => usual "batch",
+        compression: Codec = Codec::None => usual "compression",
+        request_timeout: Duration = ProducerConfig::default().client.request_timeout => rare "request-timeout",
+        delivery_timeout: Duration = ProducerConfig::default().delivery_timeout => rare "delivery-timeout",
+        retries: u32 = ProducerConfig::default().retries => rare "retries",
+        max_in_flight: u32 = ProducerConfig::default().max_in_flight => rare "in-flight",
+        buffer_bytes: u64 = ProducerConfig::default().buffer_memory => rare "buffer",
+        max_block: Duration = ProducerConfig::default().max_block => rare "max-block",
+        /// Needs idempotence and `acks=all`.
+        transactions: Option<TransactionSpec> = None,
+        login: Login = Login::default(),
+    }
 }
 
 /// A key that replaces the generated one in some of the records.
@@ -87,35 +80,8 @@ impl ProducerSpec {
     /// A record of this size still fits into a request with Kafka's defaults.
     pub const MAX_SIZE: u32 = 1_000_000;
 
-    /// One order a second. Everything else is Kafka's default.
     pub fn new(name: impl Into<String>, topic: impl Into<String>) -> Self {
-        let defaults = ProducerConfig::default();
-        Self {
-            name: name.into(),
-            topic: topic.into(),
-            rate: Rate::per_second(1),
-            generator: Generator::Orders,
-            format: None,
-            schema: None,
-            keys: 20,
-            hot_key: None,
-            size: None,
-            burst: None,
-            limit: None,
-            acks: Acks::All,
-            idempotence: true,
-            linger: Duration::from_millis(5),
-            batch_bytes: 16_384,
-            compression: Codec::None,
-            request_timeout: defaults.client.request_timeout,
-            delivery_timeout: defaults.delivery_timeout,
-            retries: defaults.retries,
-            max_in_flight: defaults.max_in_flight,
-            buffer_bytes: defaults.buffer_memory,
-            max_block: defaults.max_block,
-            transactions: None,
-            login: Login::default(),
-        }
+        Self { name: name.into(), topic: topic.into(), ..Self::default() }
     }
 
     /// The rate of the burst during the burst, and otherwise the usual one.
@@ -167,18 +133,10 @@ impl AppSpec for ProducerSpec {
         by default 10 s.";
     const EXAMPLES: &'static [&'static str] = &[
         "add-producer name=shop topic=orders rate=2.5 generator=orders keys=20 limit=100 acks=all idempotence=true linger=5ms batch=16384 compression=none",
-        "add-producer name=bank topic=orders rate=1 generator=noise:10 keys=20 hot-key=alice hot-share=10% size=1000 burst-rate=30 burst-at=60s burst-for=10s acks=all idempotence=true linger=5ms batch=16384 compression=none transactional-id=bank-1 transaction-records=5 transaction-aborts=20% transaction-timeout=60s",
-        "restart-producer name=shop topic=orders rate=2 generator=goods format=avro keys=0 acks=1 idempotence=false linger=0s batch=1 compression=lz4",
-        "restart-producer name=bank topic=orders rate=1 generator=goods keys=0 hot-key=alice hot-share=10% burst-rate=30 burst-at=60s burst-for=10s acks=all idempotence=true linger=0s batch=1 compression=none transactional-id=bank-1 transaction-records=5 transaction-aborts=0% transaction-timeout=60s",
+        "add-producer name=bank topic=orders rate=1 generator=noise:10 keys=20 size=1000 acks=all idempotence=true linger=5ms batch=16384 compression=none hot-key=alice hot-share=10% burst-rate=30 burst-at=60s burst-for=10s transactional-id=bank-1 transaction-records=5 transaction-aborts=20% transaction-timeout=60s",
+        "restart-producer name=shop topic=orders rate=2 generator=goods keys=0 acks=1 idempotence=false linger=0s batch=1 compression=lz4 format=avro",
+        "restart-producer name=bank topic=orders rate=1 generator=goods keys=0 acks=all idempotence=true linger=0s batch=1 compression=none hot-key=alice hot-share=10% burst-rate=30 burst-at=60s burst-for=10s transactional-id=bank-1 transaction-records=5 transaction-aborts=0% transaction-timeout=60s",
     ];
-
-    fn name(&self) -> &str {
-        &self.name
-    }
-
-    fn set_name(&mut self, name: String) {
-        self.name = name;
-    }
 
     fn name_prefix(&self) -> String {
         format!("{}-producer", self.topic)
@@ -198,73 +156,36 @@ impl AppSpec for ProducerSpec {
     }
 
     fn read(fields: &mut Fields) -> Result<Self, ParseActionError> {
-        let mut spec = Self::new(read_name(fields)?, fields.require::<String>("topic")?);
-        fields.set("rate", &mut spec.rate)?;
-        fields.set("generator", &mut spec.generator)?;
+        let mut spec = Self::default().read_fields(fields)?;
         spec.format = fields.get("format")?.map(|FormatName(format)| format);
-        fields.set("schema", &mut spec.schema)?;
-        fields.set("keys", &mut spec.keys)?;
         if let Some(key) = fields.get("hot-key")? {
             let Percent(percent) = fields.get("hot-share")?.unwrap_or(Percent(10));
             spec.hot_key = Some(HotKey { key, percent });
         }
-        fields.set("size", &mut spec.size)?;
         if let Some(rate) = fields.get("burst-rate")? {
             let start = fields.get("burst-at")?.unwrap_or_default();
             let length = fields.get("burst-for")?.unwrap_or(Duration::from_secs(10));
             spec.burst = Some(Burst { rate, start, length });
         }
-        fields.set("limit", &mut spec.limit)?;
-        fields.set("acks", &mut spec.acks)?;
-        fields.set("idempotence", &mut spec.idempotence)?;
-        fields.set("linger", &mut spec.linger)?;
-        fields.set("batch", &mut spec.batch_bytes)?;
-        fields.set("compression", &mut spec.compression)?;
-        fields.set("request-timeout", &mut spec.request_timeout)?;
-        fields.set("delivery-timeout", &mut spec.delivery_timeout)?;
-        fields.set("retries", &mut spec.retries)?;
-        fields.set("in-flight", &mut spec.max_in_flight)?;
-        fields.set("buffer", &mut spec.buffer_bytes)?;
-        fields.set("max-block", &mut spec.max_block)?;
         if let Some(id) = fields.get::<String>("transactional-id")? {
-            spec.transactions = Some(TransactionSpec::new(id).read(fields)?);
+            spec.transactions = Some(TransactionSpec::new(id).read_fields(fields)?);
         }
-        spec.login = Login::read(fields)?;
+        spec.login = Login::default().read_fields(fields)?;
         Ok(spec)
     }
 
     fn write(&self, line: Line) -> Line {
-        // Few producers change the last six settings. Omitting their defaults keeps shared links short.
-        let defaults = Self::new("", "");
-        let line = line
-            .field("name", &self.name)
-            .field("topic", &self.topic)
-            .field("rate", &self.rate)
-            .field("generator", &self.generator)
+        let line = self
+            .write_fields(line)
             .field("format", &self.format.map(FormatName))
-            .field("schema", &self.schema)
-            .field("keys", &self.keys)
             .field("hot-key", &self.hot_key.as_ref().map(|hot| hot.key.clone()))
             .field("hot-share", &self.hot_key.as_ref().map(|hot| Percent(hot.percent)))
-            .field("size", &self.size)
             .field("burst-rate", &self.burst.map(|burst| burst.rate))
             .field("burst-at", &self.burst.map(|burst| burst.start))
-            .field("burst-for", &self.burst.map(|burst| burst.length))
-            .field("limit", &self.limit)
-            .field("acks", &self.acks)
-            .field("idempotence", &self.idempotence)
-            .field("linger", &self.linger)
-            .field("batch", &self.batch_bytes)
-            .field("compression", &self.compression)
-            .field("request-timeout", &unless_default(self.request_timeout, defaults.request_timeout))
-            .field("delivery-timeout", &unless_default(self.delivery_timeout, defaults.delivery_timeout))
-            .field("retries", &unless_default(self.retries, defaults.retries))
-            .field("in-flight", &unless_default(self.max_in_flight, defaults.max_in_flight))
-            .field("buffer", &unless_default(self.buffer_bytes, defaults.buffer_bytes))
-            .field("max-block", &unless_default(self.max_block, defaults.max_block));
-        let line = self.login.write(line);
+            .field("burst-for", &self.burst.map(|burst| burst.length));
+        let line = self.login.write_fields(line);
         match &self.transactions {
-            Some(transactions) => transactions.write(line),
+            Some(transactions) => transactions.write_fields(line.field("transactional-id", &transactions.id)),
             None => line,
         }
     }
