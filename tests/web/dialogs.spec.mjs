@@ -114,8 +114,8 @@ async function accept(page, choice) {
   if (/cannot write to .*, the topic that it reads/.test(refusals)) return;
   assert.deepEqual(refusals, [], choice);
   await waitForClock(page, 8);
-  // A record that has been retried successfully names its error.
-  const text = (await page.getByRole('main').innerText()).replaceAll(/stored once, after \w+/g, '');
+  // A record that is retried names its error.
+  const text = (await page.getByRole('main').innerText()).replaceAll(/(stored once|Sending), after \w+/g, '');
   assert.doesNotMatch(text, /[A-Z]+_[A-Z_]+|Exception|failed|finds no/, choice);
 }
 

@@ -222,3 +222,19 @@ test(
     await untilEqual(() => value.inputValue(), shipment);
   },
 );
+
+test('the mark "sent again" survives a look into the past', LONG, async ({ page }) => {
+  const marks = () => page.getByText('sent again', { exact: true }).count();
+  const time = page.getByRole('slider', { name: 'Time' });
+  await page.goto(`${sharedRoute(1, TOPICS)}/topics/orders-dlt`);
+  await importLines(page, [deadLetter('a', 'tea')]);
+  await page.getByRole('cell', { name: 'no stock (Refusal)' }).waitFor();
+  await page.getByLabel('Select all').check();
+  await button(page, 'Send again to orders').click();
+  await button(dialog(page), 'Send again').click();
+  await untilEqual(marks, 1);
+  await time.press('Home');
+  await untilEqual(marks, 0);
+  await time.press('End');
+  await untilEqual(marks, 1);
+});
