@@ -144,3 +144,15 @@ test('a new member of a group subscribes to all its topics', { tag: '@long' }, a
   await chooseInAdd(page, 'Consumer');
   await dialog(page).getByText('orders|refunds').waitFor();
 });
+
+test('only an invalid field that is shown keeps a dialog open', { tag: '@long' }, async ({ page }) => {
+  await page.goto(sharedRoute(1, ['create-topic name=orders partitions=1']));
+  await chooseInAdd(page, 'Consumer');
+  const interval = dialog(page).getByLabel('Time between commits');
+  await interval.fill('soon');
+  await press(dialog(page), 'Add');
+  await until(() => interval.evaluate((input) => input === document.activeElement));
+  await dialog(page).getByLabel('Commits offsets').selectOption('after');
+  await press(dialog(page), 'Add');
+  await waitForDialogClose(page);
+});

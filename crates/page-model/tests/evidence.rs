@@ -420,6 +420,8 @@ fn contradictory_producer_settings_are_refused() {
         ("in-flight=6", "at most 5 requests in flight"),
         ("in-flight=0", "at least 1 request in flight"),
         ("retries=0", "idempotence needs retries"),
+        ("transactional-id=t acks=1", "transactions need acks=all and idempotence"),
+        ("transactional-id=t idempotence=false", "transactions need acks=all and idempotence"),
         ("request-timeout=0s", "above 0"),
         ("delivery-timeout=5s", "plus the request timeout"),
     ] {

@@ -140,6 +140,9 @@ pub fn Frame(props: &FrameProps) -> Html {
         let onstart = props.onstart.clone();
         Callback::from(move |event: SubmitEvent| {
             event.prevent_default();
+            if report_invalid_field(&event.target_unchecked_into()) {
+                return;
+            }
             let command = onsubmit.as_ref().and_then(|onsubmit| onsubmit.emit(Form(event.target_unchecked_into())));
             if let Some(command) = command {
                 if let Some(preparation) = &preparation {
@@ -156,12 +159,6 @@ pub fn Frame(props: &FrameProps) -> Html {
             }
         })
     };
-    // The browser cannot report an invalid field that is folded away.
-    let oninvalid = Callback::from(|event: Event| {
-        if let Ok(Some(details)) = event.target_unchecked_into::<Element>().closest("details") {
-            let _ = details.set_attribute("open", "");
-        }
-    });
     let error = pending.command.as_ref().and_then(|command| command.error.clone());
     let is_pending = pending.command.is_some() && error.is_none();
     let waits_for_clock = is_pending && pending.paused;
@@ -178,7 +175,7 @@ pub fn Frame(props: &FrameProps) -> Html {
     let autofocus = props.action.is_none() || !props.locked.is_empty();
     html! {
         <dialog ref={node} {onclose} aria-label={props.title.clone()} class={classes!(props.wide.then_some("wide"))}>
-            <form {onsubmit} {oninvalid} oninput={update_equivalent.reform(drop)}>
+            <form {onsubmit} novalidate=true oninput={update_equivalent.reform(drop)}>
                 <header><h2 tabindex={autofocus.then_some("-1")} {autofocus}>{ props.title.clone() }</h2></header>
                 <ContextProvider<LockedFields> context={LockedFields(props.locked)}>
                     { props.children.clone() }
@@ -210,6 +207,23 @@ pub fn Frame(props: &FrameProps) -> Html {
     }
 }
 
+/// Replaces the browser's own validation, which silently refuses a form whose invalid field is folded away, or is hidden
+/// because it has no effect. Returns whether there was a field to report.
+fn report_invalid_field(form: &Element) -> bool {
+    for field in browser::query_all(form, ":is(input, select, textarea):invalid") {
+        if let Ok(Some(details)) = field.closest("details") {
+            let _ = details.set_attribute("open", "");
+        }
+        // Only a field that is shown can take the focus.
+        let _ = field.focus();
+        if gloo::utils::document().active_element().as_ref() == Some(&field) {
+            // All three kinds of fields have this method.
+            return !field.unchecked_into::<HtmlInputElement>().report_validity();
+        }
+    }
+    false
+}
+
 fn caption(command: &str) -> &'static str {
     if command.contains("kafka-") { "With Kafka's tools" } else { "In the terminal" }
 }
@@ -239,6 +253,9 @@ fn use_modal() -> NodeRef {
     }
     node
 }
+
+/// The `pattern` of a required field, which would otherwise accept spaces.
+pub const NOT_BLANK: &str = r".*\S.*";
 
 #[derive(PartialEq, Properties)]
 pub struct InputProps {
@@ -292,6 +309,7 @@ pub fn Input(props: &InputProps) -> Html {
     let input = html! {
         <input ref={node} type={props.kind} name={props.name} required={props.placeholder.is_none()} autocomplete="off"
             min={props.min.clone()} max={props.max.clone()} step={props.step} list={props.list}
+            pattern={props.placeholder.is_none().then_some(NOT_BLANK)}
             placeholder={props.placeholder} data-unit={props.unit.map(Unit::symbol)}
             {value} {readonly} {title} {oninput} />
     };

@@ -16,6 +16,7 @@ use super::{
 use crate::ui::browser;
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::dialogs::Frame;
+use crate::ui::dialogs::frame::NOT_BLANK;
 use crate::ui::elements::table_head;
 use crate::ui::icons::{self, icon};
 
@@ -122,7 +123,7 @@ pub fn RenameProject() -> Html {
     html! {
         <Frame title="Rename the project" action="Rename" {onconfirm}>
             <label class="field"><span>{ "Name" }</span>
-                <input type="text" required=true pattern=".*\\S.*" maxlength={MAX_NAME_CHARS.to_string()}
+                <input type="text" required=true pattern={NOT_BLANK} maxlength={MAX_NAME_CHARS.to_string()}
                     autocomplete="off" value={(*name).clone()} {oninput} {onfocus} />
             </label>
         </Frame>

@@ -15,7 +15,7 @@ use yew::prelude::*;
 use super::settings::{read_settings, remaining_fields, setting_field};
 use super::{locked_fields_in_group, select_field};
 use crate::ui::context::use_ui;
-use crate::ui::dialogs::frame::{Form, Frame, Input, OnSubmit, expert_settings};
+use crate::ui::dialogs::frame::{Form, Frame, Input, NOT_BLANK, OnSubmit, expert_settings};
 use crate::ui::dialogs::records::TopicField;
 use crate::ui::dialogs::schemas::schema_field;
 use crate::ui::dialogs::security::{LoginFields, read_login};
@@ -145,7 +145,7 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
     html! {
         <Frame title="Add a consumer" action="Add" {onsubmit} {locked}>
             <label class="field"><span>{ "Group" }</span>
-                <input type="text" name="group" required=true autocomplete="off" list="groups"
+                <input type="text" name="group" required=true autocomplete="off" list="groups" pattern={NOT_BLANK}
                     value={group} {oninput} />
                 <datalist id="groups">{ for props.groups.iter().map(|group| suggestion(&group.id)) }</datalist>
                 <small>{ "The members of a group share the partitions. Enter a new name for a new group." }</small>

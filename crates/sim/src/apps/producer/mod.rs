@@ -63,7 +63,7 @@ impl ProducerApp {
         let seed = client.seed;
         let random = Random::stream(client.seed, "records");
         let idempotence = spec.is_idempotent();
-        let transactions = spec.transactions.clone().filter(|_| idempotence);
+        let transactions = spec.transactions.clone();
         let producer = Producer::new(ProducerConfig {
             client: ClientConfig { request_timeout: spec.request_timeout, ..client },
             delivery_timeout: spec.delivery_timeout,

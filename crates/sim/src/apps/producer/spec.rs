@@ -106,6 +106,8 @@ impl ProducerSpec {
         }
         let problem = if self.size.is_some() && self.format.is_some() {
             "a schema decides the size of its records; leave out the size or the format"
+        } else if self.transactions.is_some() && !self.is_idempotent() {
+            "transactions need acks=all and idempotence; choose both, or leave out the transactional id"
         } else if self.max_in_flight == 0 {
             "a producer needs at least 1 request in flight"
         } else if self.is_idempotent() && self.max_in_flight > 5 {
