@@ -106,9 +106,13 @@ export async function isLocked(store) {
 
 /** Frees all that a project stores. Returns false if the browser refuses that. */
 export async function destroy(store) {
+  // The deletion waits for the worker of the project. This mark, which needs no space, makes the tab leave it.
+  stored.get(store)?.set('deleted', Date.now());
+  dispatchEvent(new Event('projects'));
   try {
     await deleteDatabase(store);
   } catch {
+    await refresh(store);
     return false;
   }
   forget(store);

@@ -107,8 +107,11 @@ pub fn Page(props: &PageProps) -> Html {
 
     {
         let ui = ui.clone();
-        // The selection belongs to the previous view, so clear it.
-        use_effect_with(props.view.clone(), move |_| ui.send(Msg::Select(None)));
+        // The selection and the dialog belong to the previous view, which the Back button can leave at any time.
+        use_effect_with(props.view.clone(), move |_| {
+            ui.send(Msg::Select(None));
+            ui.send(Msg::SetDialog(None));
+        });
     }
 
     use_cluster_in_url(&ui, &state.0);

@@ -46,7 +46,7 @@ pub fn Banners(props: &BannersProps) -> Html {
                     <p>
                         <b>{ "Storage is full: " }</b>{ reason.clone() }
                         { ". Stored records are safe, but producers get KAFKA_STORAGE_ERROR. Delete a project \
-                           that you no longer need, and free its space." }
+                           that you no longer need." }
                     </p>
                     { save_or_leave(&ui) }
                 </div>

@@ -14,6 +14,7 @@ use yew::prelude::*;
 use super::context::{Ui, use_query, use_ui};
 use super::dialogs::{CopyButton, on_open_example};
 use super::icons::{self, icon};
+use super::live::source;
 use super::projects;
 
 const REFRESH_MILLIS: u64 = 500;
@@ -76,7 +77,7 @@ fn Security(props: &Props) -> Html {
                 <header>
                     <h2>{ "Security" }</h2>
                     <p class="muted">{ summary(page) }</p>
-                    if !page.has_authorizer && !has_sasl {
+                    if !page.has_authorizer && !has_sasl && source().runs_lessons() {
                         <button class="button primary push" onclick={open_example}>{ "Open a secured cluster" }</button>
                     }
                 </header>
@@ -127,7 +128,7 @@ fn acls(ui: &Ui, page: &SecurityPage) -> Html {
                 <td class={classes!(acl.host.is_none().then_some("any-host"))}>
                     { acl.host.as_deref().unwrap_or("Any") }
                 </td>
-                <td>{ acl.remove_action.as_deref().map(|action| remove_button(ui, "Delete this ACL", action)) }</td>
+                <td>{ acl.remove_action.as_ref().map(|text| remove_button(ui, "Delete this ACL", text.parse().ok())) }</td>
             </tr>
         }
     };
@@ -140,7 +141,7 @@ fn acls(ui: &Ui, page: &SecurityPage) -> Html {
 
 fn users(ui: &Ui, users: &[UserRow]) -> Html {
     let row = |user: &UserRow| {
-        let removal = Action::Security(SecurityAction::RemoveUser { name: user.name.clone() }).to_string();
+        let removal = Action::Security(SecurityAction::RemoveUser { name: user.name.clone() });
         let has_credentials = !user.mechanisms.is_empty();
         let credentials = match (has_credentials, user.has_issued_password) {
             (true, _) => "SCRAM",
@@ -154,7 +155,7 @@ fn users(ui: &Ui, users: &[UserRow]) -> Html {
                     { credentials }
                 </td>
                 <td>{ user.connections }</td>
-                <td>if has_credentials { { remove_button(ui, "Delete this user", &removal) } }</td>
+                <td>if has_credentials { { remove_button(ui, "Delete this user", Some(removal)) } }</td>
             </tr></tbody>
         }
     };
@@ -176,7 +177,7 @@ fn quotas(ui: &Ui, quotas: &[QuotaRow]) -> Html {
                 <td>{ &quota.entity }</td>
                 <td><code>{ &quota.quota }</code></td>
                 <td>{ &quota.limit }if quota.throttle_millis > 0 { { " " }{ throttle_tag(quota.throttle_millis) } }</td>
-                <td>{ remove_button(ui, "Delete this quota", &quota.remove_action) }</td>
+                <td>{ remove_button(ui, "Delete this quota", quota.remove_action.parse().ok()) }</td>
             </tr></tbody>
         }
     };
@@ -335,8 +336,8 @@ fn add_button(ui: &Ui, label: &'static str, control: &'static str, dialog: Dialo
     }
 }
 
-fn remove_button(ui: &Ui, label: &'static str, action: &str) -> Html {
-    let onclick = action.parse::<Action>().ok().map(|action| ui.on_command(action));
+fn remove_button(ui: &Ui, label: &'static str, action: Option<Action>) -> Html {
+    let onclick = action.map(|action| ui.on_command(action));
     html! {
         <button class="button plain icon slim" aria-label={label} title={label} {onclick}>
             { icon(icons::CLOSE) }

@@ -156,3 +156,15 @@ test('only an invalid field that is shown keeps a dialog open', { tag: '@long' }
   await press(dialog(page), 'Add');
   await waitForDialogClose(page);
 });
+
+test('the settings of a group warn before they change a subscription', { tag: '@long' }, async ({ page }) => {
+  const lines = ['orders', 'refunds'].flatMap((topic) => [
+    `create-topic name=${topic} partitions=1`,
+    `add-consumer group=billing topics=${topic}`,
+  ]);
+  await page.goto(sharedRoute(1, lines));
+  await page.getByRole('button', { name: 'Consumer billing-2' }).waitFor();
+  await showGroup(page, 'billing');
+  await press(panel(page), 'Members and settings');
+  await dialog(page).getByText('billing-2 subscribes to refunds').waitFor();
+});

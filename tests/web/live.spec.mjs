@@ -268,6 +268,15 @@ test('the first screen shows what a Spring service does, and where it is stuck',
   await takePicture(page, 'live-flow');
 });
 
+test('the pages of a running broker offer nothing that only the Sandbox has', LONG, async ({ page, processes }) => {
+  const broker = await processes.host('native', '--port 0 --ui');
+  await page.goto(`${broker.fields.ui}#/schemas`);
+  await page.getByText('--schema-registry PORT').waitFor();
+  await page.getByRole('link', { name: 'Security', exact: true }).click();
+  await page.getByRole('heading', { name: 'Listeners' }).waitFor();
+  assert.equal(await page.getByRole('button', { name: 'Open a secured cluster' }).count(), 0);
+});
+
 for (const host of ['native', 'npx']) {
   test(
     `${host}: a record that is too large for a request is reported as that`,

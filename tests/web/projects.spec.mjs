@@ -205,7 +205,8 @@ test('a project needs no localStorage, and no failed write is ignored', { tag: '
   const saved = readFileSync(await downloadBy(page, () => chooseInProject(page, 'Save as a file')));
   assert.ok(saved.includes('// my program'));
   await chooseInProject(page, 'Delete');
-  await page.getByText(`${FIRST} was not deleted`).waitFor();
+  await dialog(page).getByText('you cannot undo this').waitFor();
+  await button(dialog(page), 'Cancel').click();
 
   await page.evaluate(() => {
     IDBObjectStore.prototype.put = globalThis.put;
@@ -217,6 +218,20 @@ test('a project needs no localStorage, and no failed write is ignored', { tag: '
   await waitForProject(page, 'Checkout');
   await showEditor(page);
   await editor(page).getByText('// my program').waitFor();
+});
+
+test('a project can be deleted while the storage is full', { tag: '@long' }, async ({ page }) => {
+  await startWithOwnTopic(page);
+  await page.evaluate(() => {
+    IDBObjectStore.prototype.put = () => {
+      throw new DOMException('full', 'QuotaExceededError');
+    };
+  });
+  await chooseInProject(page, 'Delete');
+  await button(dialog(page), 'Delete permanently').click();
+  await waitForProject(page, 'My cluster');
+  const exists = async () => (await indexedDB.databases()).some(({ name }) => name === 'kafka-shore');
+  await untilEqual(() => page.evaluate(exists), false);
 });
 
 test('the demo does not take the name of an evicted project', { tag: '@long' }, async ({ page, baseURL }) => {

@@ -5,6 +5,7 @@ pub mod import;
 pub mod menu;
 
 use std::cell::RefCell;
+use std::rc::Rc;
 
 use gloo::events::EventListener;
 use gloo::utils::window;
@@ -12,7 +13,7 @@ use js_sys::{Array, Date, JSON, Object, Promise, Reflect};
 use serde::Deserialize;
 use shore_experiment::compare::Comparison;
 use shore_page_model::protocol::{EditorEntries, NewProject, Origin, ProjectCommand, Start};
-use shore_page_model::state::{App, CompareMsg, Msg, ViewChoice, WorkerState};
+use shore_page_model::state::{App, CompareMsg, Dialog, Msg, Question, ViewChoice, WorkerState};
 use shore_view::examples::Example;
 use shore_view::text;
 use wasm_bindgen::prelude::*;
@@ -261,9 +262,10 @@ fn rename(ui: &Ui, store: &str, name: &str) {
     });
 }
 
-/// The project can be restored for a day.
+/// The project can be restored for a day. That takes a write, so with a full storage it can only be destroyed.
 fn delete(ui: &Ui, project: &Project) {
     let ui = ui.clone();
+    let project = project.clone();
     let Project { store, name, .. } = project.clone();
     spawn_local(async move {
         let is_current = store == current();
@@ -275,8 +277,15 @@ fn delete(ui: &Ui, project: &Project) {
         // The tab leaves a project as soon as it is marked, so the page of the next one must have the notice by then.
         let leaves_page = is_current && is_in_project();
         GREETING.set(Vec::from_iter(leaves_page.then(|| notice.clone())));
-        if !confirm_write(&ui, set_field(&store, "deleted", Date::now()), &format!("{name} was not deleted")).await {
+        if !is_true(set_field(&store, "deleted", Date::now())).await {
             GREETING.take();
+            ui.clone().open(Dialog::Confirm(Question {
+                title: "Delete this project permanently?",
+                text: "The browser's storage is full or blocked, so you cannot undo this. To keep the project, save it \
+                    as a file first.",
+                action: "Delete permanently",
+                on_confirm: Rc::new(move || free_space(&ui, &project)),
+            }));
         } else if leaves_page {
             open(None);
         } else {
@@ -296,7 +305,7 @@ pub fn restore(ui: &Ui, store: &str) {
     });
 }
 
-/// Destroys a deleted project now.
+/// Destroys a project now.
 fn free_space(ui: &Ui, project: &Project) {
     let ui = ui.clone();
     let deletion = destroy(&project.store);

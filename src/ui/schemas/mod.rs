@@ -9,6 +9,7 @@ use yew::prelude::*;
 
 use self::bytes::SampleCard;
 use super::context::{Ui, use_query, use_ui};
+use super::live::source;
 use crate::ui::router::{HistoryEntry, current_params, update_params, use_current_location};
 
 const SUBJECT: &str = "subject";
@@ -85,10 +86,14 @@ fn introduction(ui: &Ui) -> Html {
         <div class="no-schemas">
             <h2>{ "No schemas yet" }</h2>
             <p>
-                { "A schema lists the fields of a record and their types. Producers store their schemas in the \
-                   registry at " }
-                <code>{ "localhost:8081" }</code>
-                { ". Choose Avro in the settings of a producer, or register a schema here." }
+                { "A schema lists the fields of a record and their types. " }
+                if source().has_outside_clients() {
+                    { "Your producers store their schemas in the registry, if you start the broker with " }
+                    <code>{ "--schema-registry PORT" }</code>{ "." }
+                } else {
+                    { "Producers store their schemas in the registry at " }<code>{ "localhost:8081" }</code>
+                    { ". Choose Avro in the settings of a producer, or register a schema here." }
+                }
             </p>
             <button class="button primary" onclick={on_new_subject(ui)}>{ "New subject" }</button>
         </div>

@@ -206,6 +206,13 @@ pub fn GroupSettings(props: &GroupSettingsProps) -> Html {
     let has_differences = props.members.iter().any(|member| member.for_member("") != spec.for_member(""));
     html! {
         <Frame title={format!("Settings of the group {}", spec.group)} action="Apply" {onsubmit}>
+            if let Some(other) = props.members.iter().find(|member| member.topics != spec.topics) {
+                <p class="form-error" role="alert">
+                    { format!("{} subscribes to {}. ", other.name, other.topics.join(", ")) }
+                    { format!("After Apply, it subscribes to {}. ", spec.topics.join(", ")) }
+                    { "To keep its topics, change the settings of each member instead." }
+                </p>
+            }
             { members_field(props.members.len(), "0") }
             <ProtocolField protocol={spec.protocol} keeps_group=true />
             { common_consumer_fields(spec) }
