@@ -128,7 +128,11 @@ fn acls(ui: &Ui, page: &SecurityPage) -> Html {
                 <td class={classes!(acl.host.is_none().then_some("any-host"))}>
                     { acl.host.as_deref().unwrap_or("Any") }
                 </td>
-                <td>{ acl.remove_action.as_ref().map(|text| remove_button(ui, "Delete this ACL", text.parse().ok())) }</td>
+                <td>
+                    if let Some(text) = &acl.remove_action {
+                        { remove_button(ui, "Delete this ACL", text.parse().ok()) }
+                    }
+                </td>
             </tr>
         }
     };

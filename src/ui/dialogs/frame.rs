@@ -207,8 +207,8 @@ pub fn Frame(props: &FrameProps) -> Html {
     }
 }
 
-/// Replaces the browser's own validation, which silently refuses a form whose invalid field is folded away, or is hidden
-/// because it has no effect. Returns whether there was a field to report.
+/// Replaces the browser's own validation, which silently refuses a form whose invalid field is folded away or hidden.
+/// A hidden field has no effect. Returns whether there was a field to report.
 fn report_invalid_field(form: &Element) -> bool {
     for field in browser::query_all(form, ":is(input, select, textarea):invalid") {
         if let Ok(Some(details)) = field.closest("details") {
