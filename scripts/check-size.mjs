@@ -17,7 +17,7 @@ if (process.argv[2] === 'package') {
     throw new Error('The package must not contain Python');
 } else {
   const files = [join(root, 'dist/index.html'), ...filesBelow(join(root, 'dist/assets'))];
-  const isInEditor = (file) => file.includes(`${sep}code${sep}`, root.length);
+  const isInEditor = (file) => file.includes(`${sep}editor${sep}`, root.length);
   const isPython = (file) => file.includes(`${sep}python${sep}`, root.length);
   check(
     'A first visit',

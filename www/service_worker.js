@@ -3,7 +3,7 @@ import { matchPrecache, precacheAndRoute } from 'workbox-precaching';
 import { registerRoute } from 'workbox-routing';
 
 // A frame with the attribute `sandbox` bypasses service workers. So editor/src/run.ts leaves that to this header.
-registerRoute(/\/assets\/code\/sandbox-\w+\.html$/, async ({ request }) => {
+registerRoute(/\/assets\/editor\/sandbox-\w+\.html$/, async ({ request }) => {
   const { body, status } = (await matchPrecache(request)) ?? (await fetch(request.url));
   const headers = { 'content-type': 'text/html', 'content-security-policy': 'sandbox allow-scripts' };
   return new Response(body, { status, headers });

@@ -87,11 +87,14 @@ async function withOfflineSite(playwright, info, use) {
   }
 }
 
-test('after the first visit, a lesson opens offline', ({ playwright }, info) =>
+test('after the first visit, a lesson opens offline, and a program runs in its sandbox', ({ playwright }, info) =>
   withOfflineSite(playwright, info, async ({ page, close }) => {
     await close();
     await page.goto('learn/consumers/');
     await broker(page, 1).waitFor();
+    await openCode(page);
+    await run(page, "console.log('The origin is', self.origin)");
+    await waitForOutput(page, 'The origin is null');
   }));
 
 test('Python is not in the precache, and works offline after its first use', { tag: '@long' }, ({ playwright }, info) =>
@@ -128,8 +131,5 @@ test('the site offers a new version, which works offline', { tag: '@long' }, ({ 
     await close();
     await page.goto('learn/consumers/');
     await lesson(page).getByText('Step 1 of').waitFor();
-    await openCode(page);
-    await run(page, "console.log('The origin is', self.origin)");
-    await waitForOutput(page, 'The origin is null');
   }),
 );
