@@ -211,3 +211,12 @@ test('records of killed brokers and of the history can be read', { tag: '@long' 
     return (await count()) < before;
   });
 });
+
+test('the Back button closes a dialog of the page that it leaves', { tag: '@long' }, async ({ page }) => {
+  await page.goto(`${sharedRoute(1, ['create-topic name=orders partitions=1'])}/topics`);
+  await page.getByRole('link', { name: 'orders', exact: true }).click();
+  await page.getByRole('button', { name: 'Delete topic' }).click();
+  await dialog(page).getByText('Delete topic orders?').waitFor();
+  await page.goBack();
+  await waitForDialogClose(page);
+});

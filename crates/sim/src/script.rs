@@ -100,7 +100,7 @@ fn parse_line(line: &str, previous_time: Duration) -> Result<ScriptLine, ParseAc
     if action.trim().is_empty() {
         return fail(action, "an action must follow the time".into());
     }
-    match action.parse() {
+    match AddressedAction::parse_stored(action) {
         Ok(addressed) => Ok(ScriptLine { at, addressed }),
         Err(ParseActionError { column, message }) => {
             Err(ParseActionError { column: column_of(action, line) + column - 1, message })
@@ -127,6 +127,14 @@ mod tests {
         let script = parse_script(text).expect("a good script");
         assert_eq!(format_script(&script), text);
         assert_eq!(parse_script("\n shore-script 1\n\n# nothing\n\tcommit\tactor=a ").expect("a comment").len(), 1);
+    }
+
+    #[test]
+    fn a_producer_loses_only_a_transactional_id_that_had_no_effect() {
+        for (acks, is_kept) in [("all", true), ("1", false)] {
+            let script = parse_script(&format!("{HEADER}\nadd-producer topic=t transactional-id=t acks={acks}"));
+            assert_eq!(format_script(&script.expect(acks)).contains("transactional-id"), is_kept, "acks={acks}");
+        }
     }
 
     #[test]

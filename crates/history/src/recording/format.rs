@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use shore_base::{Collect, Instant, NodeId, Uuid, WallTime};
 use shore_broker::{Durability, NodeConfig};
 use shore_sim::remote::{Message, ProgramId, Reports};
-use shore_sim::{Disk, ParseActionError, ScriptError, format_script, parse_script};
+use shore_sim::{AddressedAction, Disk, ParseActionError, ScriptError, format_script, parse_script};
 use shore_wire::compress::{Codec, CompressError, MAX_DECOMPRESSED};
 
 use super::{InitialState, Recording, VERSION, empty_disk};
@@ -223,7 +223,9 @@ fn store_input(input: &Input) -> Result<StoredInput, RecordingError> {
 
 fn load_input(input: StoredInput) -> Result<Input, RecordingError> {
     Ok(match input {
-        StoredInput::Act(text) => Input::Act(text.parse().map_err(|error| RecordingError::Action { text, error })?),
+        StoredInput::Act(text) => {
+            Input::Act(AddressedAction::parse_stored(&text).map_err(|error| RecordingError::Action { text, error })?)
+        }
         StoredInput::SetWall(millis) => Input::SetWall(WallTime::from_millis(millis)),
         StoredInput::Boot(node, capacity) => Input::Boot(Box::new(load_node(node)?), empty_disk(capacity)),
         StoredInput::Reports(program, bytes) => {

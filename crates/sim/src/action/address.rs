@@ -9,6 +9,7 @@ use shore_engine::action::syntax::{Fields, Line, ParseActionError};
 use shore_engine::{AnyAction, Engine};
 
 use super::{Action, ONLY_ON_PAGE};
+use crate::ClientSpec;
 use crate::world::{Side, World};
 
 /// An action and the cluster that it applies to. Its text is that of the action, followed by `cluster=NAME`.
@@ -25,6 +26,19 @@ impl AddressedAction {
     /// The action for a host that has only one cluster.
     pub fn into_local(self) -> Result<Action, ActionError> {
         if self.cluster.is_some() { Err(ONLY_ON_PAGE.into()) } else { Ok(self.action) }
+    }
+
+    /// Parses an action of a link, a file or a project. An earlier version may have written it, and those ignored a
+    /// transactional id without idempotence, which is now refused.
+    pub fn parse_stored(line: &str) -> Result<Self, ParseActionError> {
+        let mut addressed: Self = line.parse()?;
+        if let Action::Add(ClientSpec::Producer(spec)) | Action::Restart(ClientSpec::Producer(spec)) =
+            &mut addressed.action
+            && !spec.is_idempotent()
+        {
+            spec.transactions = None;
+        }
+        Ok(addressed)
     }
 
     /// The text form for a log or an error.

@@ -19,7 +19,7 @@ use shore_engine::{Actor, ActorId, AnyAction, Engine, HOST_CLIENT_ID};
 use self::finisher::Finisher;
 use crate::apps::producer::{ProducerApp, saved_next_record};
 use crate::world::Applications;
-use crate::{Action, ClientSpec, ProducerSpec, World};
+use crate::{Action, AddressedAction, ClientSpec, World};
 
 /// The names of all files. They are at the top of a store, where Apache Kafka ignores them.
 pub const FILES: [&str; 6] =
@@ -108,13 +108,10 @@ impl SavedApplications {
 
     fn read_script(&mut self, text: &str) {
         for line in text.lines().filter(|line| !line.trim().is_empty()) {
-            match line.parse::<Action>() {
-                // Earlier versions have stored a transactional id that they ignored. Now it would be refused.
-                Ok(Action::Add(ClientSpec::Producer(spec))) if !spec.is_idempotent() => {
-                    self.script.push(Action::add(ProducerSpec { transactions: None, ..spec }));
-                }
+            let parsed = AddressedAction::parse_stored(line).map_err(|error| error.message);
+            match parsed.and_then(|addressed| addressed.into_local().map_err(String::from)) {
                 Ok(action) => self.script.push(action),
-                Err(error) => self.invalid_lines.push((line.to_owned(), error.message)),
+                Err(message) => self.invalid_lines.push((line.to_owned(), message)),
             }
         }
     }
@@ -285,19 +282,4 @@ fn encode(data: &impl Serialize) -> Bytes {
 
 fn decode<'a, T: Deserialize<'a>>(name: &str, bytes: &'a [u8]) -> Result<T, DamagedFile> {
     postcard::from_bytes(bytes).map_err(|_| format!("{name} is damaged; restore or delete that file").into())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_stored_producer_loses_only_a_transactional_id_that_had_no_effect() {
-        for (settings, has_transactions) in [("acks=all", true), ("acks=1", false)] {
-            let mut saved = SavedApplications::default();
-            saved.read_script(&format!("add-producer name=shop topic=t transactional-id=t {settings}"));
-            let [Action::Add(client @ ClientSpec::Producer(spec))] = &saved.script[..] else { panic!("{settings}") };
-            assert_eq!((client.check(), spec.transactions.is_some()), (Ok(()), has_transactions));
-        }
-    }
 }
