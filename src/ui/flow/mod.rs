@@ -119,7 +119,7 @@ pub fn use_flow_updates(ui: &Ui, app: &App, start: &Start) {
         let Some(query) = query.clone() else { return };
         wasm_bindgen_futures::spawn_local(async move {
             if let Ok(Details::Flow(applications, graph)) = ui.link.ask(query).await {
-                ui.send(Msg::Flow(FlowMsg::Loaded(applications, graph)));
+                ui.send(Msg::Flow(FlowMsg::Loaded(applications, graph.map(Box::new))));
             }
         });
     });

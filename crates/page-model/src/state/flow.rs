@@ -29,7 +29,7 @@ pub struct FlowState {
 #[derive(Clone, Debug)]
 pub enum FlowMsg {
     /// The Flow view, the editor and the dialogs all read this result, so the page asks once for all of them.
-    Loaded(Vec<Application>, Option<Flow>),
+    Loaded(Vec<Application>, Option<Box<Flow>>),
     Focus(FlowFocus),
     Trace(Option<TracedRecord>),
     Search(Rc<str>),
@@ -89,7 +89,7 @@ impl FlowState {
         match message {
             FlowMsg::Loaded(applications, graph) => {
                 self.applications = applications.into();
-                self.graph = graph.map(|graph| Rc::new(with_problems(graph, screen)));
+                self.graph = graph.map(|graph| Rc::new(with_problems(*graph, screen)));
             }
             FlowMsg::Focus(focus) => {
                 self.query = FlowQuery { focus, traced: self.query.traced.take(), ..FlowQuery::default() };
