@@ -62,7 +62,8 @@ pub fn ChallengeColumn(props: &Props) -> Html {
         let close_run = state.open_run.map(|_| runs::on_open(&ui, None)).unwrap_or_default();
         move |_| close_run.emit(())
     });
-    use_effect_with(state.pane, |_| keep_focus_visible());
+    let is_replay = state.open_run.is_some();
+    use_effect_with(state.pane, move |_| keep_focus_visible(is_replay));
     let was_solved = use_memo(props.name.clone(), |name| saved::finished().contains(&name.to_string()));
     let has_passed = state.test.as_ref().is_some_and(TestState::has_passed);
     let has_used_hints = shown_hints(props) > 0;
@@ -123,9 +124,11 @@ pub fn ChallengeColumn(props: &Props) -> Html {
 }
 
 /// On a phone, opening a run hides the pane with its button. The foot of the column is on every tab.
-fn keep_focus_visible() {
-    let is_hidden = browser::focused().is_some_and(|(element, _)| element.offset_width() == 0);
-    if is_hidden && let Some(button) = browser::query_all(&document_element(), ".challenge footer .next").pop() {
+fn keep_focus_visible(is_replay: bool) {
+    let Some((focused, _)) = browser::focused() else { return };
+    // After a slow render, Yew yields before this effect. The browser has then moved the focus to the body already.
+    let is_lost = focused.offset_width() == 0 || (is_replay && focused.tag_name() == "BODY");
+    if is_lost && let Some(button) = browser::query_all(&document_element(), ".challenge footer .next").pop() {
         let _ = button.focus();
     }
 }
