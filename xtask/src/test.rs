@@ -173,7 +173,7 @@ pub const LONG_RUN: &[Part] = &[
         run: || {
             page::build(Profile::Dev)?;
             setup::npm_packages("tests/web")?;
-            Run::line(&format!("node {PLAYWRIGHT} --project gate random-user"))
+            Run::line(&format!("node {PLAYWRIGHT} random-user --project gate"))
                 .env("SHORE_PAGE", page::output_directory(Profile::Dev))
                 .env("SHORE_USER_SEEDS", "0..16")
                 .go()
