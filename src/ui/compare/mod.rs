@@ -60,10 +60,13 @@ pub fn use_comparison(ui: &Ui, app: &App, start: &Start) {
         }
     });
     let is_ready = app.worker_state == WorkerState::Running && !app.screen.nodes.is_empty();
-    // The workers need the cores, and a stage that nobody watches would only fill its disks.
-    let was_running = !app.screen.clock.paused;
+    // The visitor can be back before the screen shows that the stage has resumed.
+    let is_resuming = use_mut_ref(|| false);
+    *is_resuming.borrow_mut() &= app.screen.clock.paused;
+    let was_running = !app.screen.clock.paused || *is_resuming.borrow();
     let has_started = use_mut_ref(|| false);
     *has_started.borrow_mut() |= is_ready;
+    // The workers need the cores, and a stage that nobody watches would only fill its disks.
     use_effect_with(app.is_comparing() && *has_started.borrow(), {
         let ui = ui.clone();
         move |&is_shown| {
@@ -77,6 +80,7 @@ pub fn use_comparison(ui: &Ui, app: &App, start: &Start) {
             move || {
                 if pauses {
                     ui.command(Action::Clock(ClockAction::Resume));
+                    is_resuming.replace(true);
                 }
             }
         }
