@@ -60,7 +60,7 @@ pub fn use_comparison(ui: &Ui, app: &App, start: &Start) {
         }
     });
     let is_ready = app.worker_state == WorkerState::Running && !app.screen.nodes.is_empty();
-    // The visitor can be back before the screen shows that the stage has resumed.
+    // Leaving Compare resumes the stage. If the visitor returns at once, the screen still shows it as paused.
     let is_resuming = use_mut_ref(|| false);
     *is_resuming.borrow_mut() &= app.screen.clock.paused;
     let was_running = !app.screen.clock.paused || *is_resuming.borrow();

@@ -126,7 +126,7 @@ pub fn ChallengeColumn(props: &Props) -> Html {
 /// On a phone, opening a run hides the pane with its button. The foot of the column is on every tab.
 fn keep_focus_visible(is_replay: bool) {
     let Some((focused, _)) = browser::focused() else { return };
-    // After a slow render, Yew yields before this effect. The browser has then moved the focus to the body already.
+    // After a slow render, Yew lets the browser run first, which moves the focus from a hidden button to the body.
     let is_lost = focused.offset_width() == 0 || (is_replay && focused.tag_name() == "BODY");
     if is_lost && let Some(button) = browser::query_all(&document_element(), ".challenge footer .next").pop() {
         let _ = button.focus();
