@@ -10,7 +10,7 @@ use yew_router::Routable;
 
 use super::app::Page;
 use super::browser::{self, from_base64, to_base64};
-use super::learn::{Learn, LearnView};
+use super::learn::Learn;
 use super::live::source;
 use super::router::{Location, url_of_route, use_location};
 
@@ -155,14 +155,11 @@ fn page_of(Location { route, view, project, .. }: Location) -> Html {
         Route::Run { run } => (run.clone(), Start::Recorded(from_base64(&run).into())),
         Route::Lesson { name } => {
             let name = shore_lesson::current_name(&name).to_owned();
-            return html! { <Learn view={LearnView::Lesson(name.into(), view)} /> };
+            return html! { <Learn route={Route::Lesson { name }} {view} /> };
         }
-        Route::Glossary => return html! { <Learn view={LearnView::Glossary} /> },
-        Route::Review { chapter } => return html! { <Learn view={LearnView::Review(chapter)} /> },
-        Route::Recap => return html! { <Learn view={LearnView::Recap} /> },
-        Route::Practice => return html! { <Learn view={LearnView::Practice} /> },
-        Route::Write => return html! { <Learn view={LearnView::Editor} /> },
-        Route::Learn => return html! { <Learn view={LearnView::Index} /> },
+        Route::Learn | Route::Glossary | Route::Review { .. } | Route::Recap | Route::Practice | Route::Write => {
+            return html! { <Learn {route} {view} /> };
+        }
     };
     // The cluster continues to run while the key stays the same.
     html! { <Page {key} {start} {view} /> }

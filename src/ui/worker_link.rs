@@ -53,8 +53,6 @@ struct RunningWorker {
     phase: Phase,
     /// Commands and queries that the worker cannot handle yet, oldest first.
     deferred: Vec<ToWorker>,
-    /// Its crash was reported. Further errors are ignored.
-    crashed: bool,
     _on_message: Closure<dyn Fn(MessageEvent)>,
     _on_error: Closure<dyn Fn(Event)>,
 }
@@ -323,7 +321,6 @@ impl WorkerLink {
             start,
             phase: Phase::Loading,
             deferred: Vec::new(),
-            crashed: false,
             _on_message: on_message,
             _on_error: on_error,
         });
@@ -401,13 +398,12 @@ impl WorkerLink {
 
     /// The worker threw an error, or its script could not be loaded.
     fn handle_error(&self, reason: &str) {
-        let state = self.worker.borrow().as_ref().map(|running| (running.phase, running.crashed));
-        let Some((phase, crashed)) = state else { return };
+        let Some(phase) = self.worker.borrow().as_ref().map(|running| running.phase) else { return };
         if phase == Phase::Loading {
             self.stop();
             self.deliver(Msg::SetDialog(None));
             self.deliver(Msg::WorkerState(WorkerState::NotLoaded));
-        } else if !crashed {
+        } else {
             self.handle_crash(reason.into());
         }
     }
@@ -416,12 +412,7 @@ impl WorkerLink {
         if SUSPENDED.with_borrow_mut(|link| link.take_if(|link| std::ptr::eq(&**link, self))).is_some() {
             return self.stop();
         }
-        let Some(start) = self.worker.borrow_mut().as_mut().map(|running| {
-            running.crashed = true;
-            running.start.clone()
-        }) else {
-            return;
-        };
+        let Some(start) = self.worker.borrow().as_ref().map(|running| running.start.clone()) else { return };
         self.deliver(Msg::FromWorker(FromWorker::Crashed { trace }));
         self.restarts.set(self.restarts.get() + 1);
         match start {

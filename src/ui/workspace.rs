@@ -33,8 +33,7 @@ pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html
     let view = app.view();
     let shows_stage = props.view == PageView::Cluster;
     if let (true, View::Connect, Some(status)) = (shows_stage, view, &screen.live) {
-        let can_close = status.has_had_clients;
-        return html! { <main class="connecting"><ConnectCard live={status.clone()} {can_close} /></main> };
+        return html! { <main class="connecting"><ConnectCard live={status.clone()} /></main> };
     }
     let shows_comparison = shows_stage && view == View::Compare;
     let shows_editor = shows_stage && app.is_editor_open && !shows_comparison;

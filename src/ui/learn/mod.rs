@@ -29,44 +29,33 @@ pub use self::glossary::TermButton;
 use super::app::Page;
 use super::browser;
 use super::header::{Bar, ThemeButton};
-use super::site::PageView;
-
-#[derive(Clone, PartialEq)]
-pub enum LearnView {
-    Index,
-    Lesson(AttrValue, PageView),
-    Glossary,
-    /// By the id of the chapter.
-    Review(u32),
-    Practice,
-    Recap,
-    Editor,
-}
+use super::site::{PageView, Route};
 
 #[derive(PartialEq, Properties)]
 pub struct LearnProps {
-    pub view: LearnView,
+    pub route: Route,
+    pub view: PageView,
 }
 
 /// The name prefix of a lesson from the editor. The rest of the name is the lesson's text, in base64.
 const SHARED_LESSON_PREFIX: char = '~';
 
 #[component]
-pub fn Learn(props: &LearnProps) -> Html {
+pub fn Learn(LearnProps { route, view }: &LearnProps) -> Html {
     // The browser keeps the scroll position of the index, from which the other views are opened.
-    use_effect_with(props.view.clone(), |view| {
-        if *view != LearnView::Index {
+    use_effect_with((route.clone(), view.clone()), |(route, _)| {
+        if *route != Route::Learn {
             window().scroll_to_with_x_and_y(0.0, 0.0);
         }
     });
     let course = use_course(true);
     // The page of a lesson does this itself, when its cluster runs.
-    let title = match (&course, &props.view) {
+    let title = match (&course, route) {
         (None, _) => None,
-        (Some(Ok(course)), LearnView::Lesson(name, _)) if lesson_text(course, name).is_some() => None,
-        (_, LearnView::Glossary) => Some("Kafka glossary"),
-        (_, LearnView::Practice) => Some("Practice"),
-        (_, LearnView::Recap) => Some(recap::TITLE),
+        (Some(Ok(course)), Route::Lesson { name }) if lesson_text(course, name).is_some() => None,
+        (_, Route::Glossary) => Some("Kafka glossary"),
+        (_, Route::Practice) => Some("Practice"),
+        (_, Route::Recap) => Some(recap::TITLE),
         _ => Some("Learn Kafka on a running cluster"),
     };
     use_effect_with(title, |title| {
@@ -75,11 +64,13 @@ pub fn Learn(props: &LearnProps) -> Html {
             browser::finish_loading();
         }
     });
-    let content = match (course, &props.view) {
+    let content = match (course, route) {
         (None, _) => html! { <p class="muted" role="status">{ "Loading the lessons" }</p> },
         (Some(Err(reason)), _) => html! { <p class="form-error" role="alert">{ reason }</p> },
-        (Some(Ok(course)), LearnView::Lesson(name, view)) => match lesson_text(&course, name) {
-            Some(file) => return html! { <LessonPage key={&**name} {name} {file} {course} view={view.clone()} /> },
+        (Some(Ok(course)), Route::Lesson { name }) => match lesson_text(&course, name) {
+            Some(file) => {
+                return html! { <LessonPage key={&**name} name={name.clone()} {file} {course} view={view.clone()} /> };
+            }
             None => html! {
                 <>
                     <p class="form-error" role="alert">
@@ -89,15 +80,15 @@ pub fn Learn(props: &LearnProps) -> Html {
                 </>
             },
         },
-        (Some(Ok(course)), LearnView::Review(id)) => match course.chapters.iter().position(|it| it.id == *id) {
+        (Some(Ok(course)), Route::Review { chapter: id }) => match course.chapters.iter().position(|it| it.id == *id) {
             Some(chapter) => html! { <review::Review key={*id} {course} {chapter} /> },
             None => html! { <index::Index {course} /> },
         },
-        (Some(Ok(course)), LearnView::Index) => html! { <index::Index {course} /> },
-        (Some(Ok(course)), LearnView::Practice) => html! { <practice::Practice {course} /> },
-        (Some(Ok(course)), LearnView::Recap) => html! { <recap::Recap {course} /> },
-        (Some(Ok(course)), LearnView::Glossary) => html! { <glossary::Glossary {course} /> },
-        (Some(Ok(course)), LearnView::Editor) => html! { <editor::Editor {course} /> },
+        (Some(Ok(course)), Route::Practice) => html! { <practice::Practice {course} /> },
+        (Some(Ok(course)), Route::Recap) => html! { <recap::Recap {course} /> },
+        (Some(Ok(course)), Route::Glossary) => html! { <glossary::Glossary {course} /> },
+        (Some(Ok(course)), Route::Write) => html! { <editor::Editor {course} /> },
+        (Some(Ok(course)), _) => html! { <index::Index {course} /> },
     };
     html! { <><Bar><div class="group push"><ThemeButton /></div></Bar><main class="learn">{ content }</main></> }
 }

@@ -13,12 +13,10 @@ use crate::ui::dialogs::CopyButton;
 #[derive(PartialEq, Properties)]
 pub struct ConnectProps {
     pub live: Rc<LiveStatus>,
-    /// The visitor has asked for the card.
-    pub can_close: bool,
 }
 
 #[component]
-pub fn ConnectCard(ConnectProps { live, can_close }: &ConnectProps) -> Html {
+pub fn ConnectCard(ConnectProps { live }: &ConnectProps) -> Html {
     let ui = use_ui();
     let chosen = use_state_eq(|| 0);
     let snippets = snippets(&live.address);
@@ -53,7 +51,7 @@ pub fn ConnectCard(ConnectProps { live, can_close }: &ConnectProps) -> Html {
                 <button class="button slim" onclick={ui.on_open(Dialog::Send { topic: None })}>
                     { "Send a record from here" }
                 </button>
-                if *can_close {
+                if live.has_had_clients {
                     <button class="button slim" onclick={ui.on_send(Msg::ResetView(ViewChoice::default()))}>
                         { "Back to the cluster" }
                     </button>

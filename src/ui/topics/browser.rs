@@ -207,7 +207,7 @@ fn use_scroll_sync(state: BrowserState, scroll: NodeRef, topic: Rc<Topic>, jumps
             let render = render.clone();
             wasm_bindgen_futures::spawn_local(async move {
                 if let Ok(Details::Records(page)) = link.details_of(id).await {
-                    loader.borrow_mut().receive(id, &Rc::new(page));
+                    loader.borrow_mut().receive(id, page);
                     render.force_update();
                 }
             });

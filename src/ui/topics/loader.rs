@@ -143,9 +143,8 @@ impl LogState {
 
 impl RecordLoader {
     /// Applies a response from the worker. Ignores responses to other queries.
-    pub fn receive(&mut self, id: u32, page: &Rc<RecordPage>) {
+    pub fn receive(&mut self, id: u32, page: RecordPage) {
         let Some((_, pending)) = self.pending.take_if(|(pending, _)| *pending == id) else { return };
-        let page = RecordPage::clone(page);
         match pending {
             Load::View(view, jumps) => {
                 self.list.replace(page);

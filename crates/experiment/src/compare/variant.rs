@@ -357,7 +357,7 @@ impl Assignment {
             let new_names =
                 (1..).map(|number| format!("{}-{number}", first.group)).filter(|name| !names.contains(name));
             let members: Vec<_> = kept.chain(new_names.map(|name| first.for_member(&name))).take(count).collect();
-            set_up.actions.retain(|action| consumer_in(&mut action.clone()).is_none_or(|it| it.group != first.group));
+            set_up.actions.retain(|action| consumer_in(action).is_none_or(|it| it.group != first.group));
             set_up.actions.extend(members.into_iter().map(Action::add));
         }
         Ok(!groups.is_empty())
@@ -418,7 +418,7 @@ impl Assignment {
     }
 }
 
-fn consumer_in(action: &mut Action) -> Option<&mut ConsumerSpec> {
+fn consumer_in(action: &Action) -> Option<&ConsumerSpec> {
     match action {
         Action::Add(ClientSpec::Consumer(spec)) | Action::Restart(ClientSpec::Consumer(spec)) => Some(spec),
         Action::Group(GroupAction::Set { settings, .. }) => Some(settings),

@@ -11,20 +11,22 @@ use shore_engine::action::verbs::Verbs;
 use super::RecordLine;
 use super::client::with_producer;
 use crate::apps::producer::ProducerApp;
+use crate::apps::spec::settings;
 use crate::world::CONSOLE;
 
-/// A record to send.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct RecordSpec {
-    pub topic: String,
-    /// If `None`, the partitioner chooses.
-    pub partition: Option<i32>,
-    pub key: Option<String>,
-    /// `None` for a tombstone.
-    pub value: Option<String>,
-    pub headers: BTreeMap<String, String>,
-    /// The producer that sends the record. If `None`, the console producer does.
-    pub by: Option<String>,
+settings! {
+    /// A record to send.
+    pub struct RecordSpec {
+        topic: String = String::new() => required "topic",
+        /// If `None`, the partitioner chooses.
+        partition: Option<i32> = None => usual "partition",
+        key: Option<String> = None => usual "key",
+        /// `None` for a tombstone.
+        value: Option<String> = None => usual "value",
+        headers: BTreeMap<String, String> = BTreeMap::new() => required "header",
+        /// The producer that sends the record. If `None`, the console producer does.
+        by: Option<String> = None => usual "by",
+    }
 }
 
 impl Verbs for RecordSpec {
@@ -40,23 +42,11 @@ impl Verbs for RecordSpec {
         if fields.verb() != "send" {
             return Ok(None);
         }
-        Ok(Some(Self {
-            topic: fields.require("topic")?,
-            partition: fields.get("partition")?,
-            key: fields.get("key")?,
-            value: fields.get("value")?,
-            headers: fields.require("header")?,
-            by: fields.get("by")?,
-        }))
+        Self::default().read_fields(fields).map(Some)
     }
 
     fn write(&self, line: Line) -> Line {
-        line.field("topic", &self.topic)
-            .field("partition", &self.partition)
-            .field("key", &self.key)
-            .field("value", &self.value)
-            .field("header", &self.headers)
-            .field("by", &self.by)
+        self.write_fields(line)
     }
 }
 

@@ -172,7 +172,7 @@ macro_rules! settings {
     (@read required $fields:ident, $key:literal) => { Some($fields.require($key)?) };
     (@read $presence:ident $fields:ident, $key:literal) => { $fields.get($key)? };
 }
-pub(super) use settings;
+pub(crate) use settings;
 
 pub(super) fn read_name(fields: &mut Fields) -> Result<String, ParseActionError> {
     Ok(fields.get("name")?.unwrap_or_default())

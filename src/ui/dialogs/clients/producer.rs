@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use shore_base::Duration;
 use shore_sim::settings::Unit;
-use shore_sim::{Action, Burst, ClientSpec, HotKey, Login, ProcessorSpec, ProducerSpec, Rate, TransactionSpec};
+use shore_sim::{Action, Burst, ClientSpec, HotKey, Login, ProcessorSpec, ProducerSpec, Rate, TransactionSpec, Value};
 use shore_view::demo;
 use shore_view::message::SchemaFormat;
 use yew::prelude::*;
@@ -83,7 +83,7 @@ pub(super) struct LoadProps {
 pub(super) fn LoadFields(LoadProps { spec, now }: &LoadProps) -> Html {
     let ui = use_ui();
     let hot_share = spec.hot_key.as_ref().map(|hot| hot.percent.to_string()).unwrap_or_default();
-    let burst_rate = spec.burst.map(|burst| per_second(burst.rate)).unwrap_or_default();
+    let burst_rate = spec.burst.map(|burst| burst.rate.text()).unwrap_or_default();
     let soon = Duration::from_secs((now.as_secs() + 30).next_multiple_of(10));
     let seconds = |time: Duration| (time.as_millis() as f64 / 1_000.0).to_string();
     let burst_start = seconds(spec.burst.map_or(soon, |burst| burst.start));
@@ -149,10 +149,6 @@ pub(super) fn read_producer(form: &Form, old: &ProducerSpec) -> Option<ProducerS
         login: read_login(form, &old.login),
         ..spec
     })
-}
-
-fn per_second(rate: Rate) -> String {
-    (rate.in_1000_seconds() as f64 / 1_000.0).to_string()
 }
 
 #[derive(PartialEq, Properties)]
