@@ -306,8 +306,12 @@ export const CASES = {
   'a consumer restarts if restartOnFailure fails': crashOf(() => new Error('no'), {
     restartOnFailure: () => Promise.reject(new Error('no')),
   }),
-  'a crash and a restart emit events in order': withConsumer(
-    async ({ consumer, take }) => {
+  'a crash and a restart emit events in order': (side) => {
+    const restartOnFailure = async () => {
+      await side.untilSocketsHaveClosed();
+      return true;
+    };
+    const recordEvents = async ({ consumer, take }) => {
       const sequence = [];
       for (const name of [
         'CONNECT',
@@ -325,9 +329,9 @@ export const CASES = {
         await take(7, { eachMessage: (_, number) => [2, 3].includes(number) && Promise.reject(new Error('no')) }),
         [...sequence],
       ];
-    },
-    { retry: { retries: 1 } },
-  ),
+    };
+    return withConsumer(recordEvents, { retry: { retries: 1, restartOnFailure } })(side);
+  },
   'a batch has events': withConsumer(async ({ consumer, take }) => {
     const starts = collect(consumer, 'START_BATCH_PROCESS');
     const ends = collect(consumer, 'END_BATCH_PROCESS');
