@@ -13,14 +13,14 @@ const CLIENTS = fileURLToPath(new URL('Clients.java', import.meta.url));
 const CLIENT_OPTIONS = ['-Xmx256m', '-XX:+UseSerialGC', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error'];
 const BROKER_IDS = [1, 2, 3];
 const CONTROLLER_ID = 101;
-/** Kafka's defaults replace the overrides of the oracle. */
+/** Resets the configs that the oracle's brokers override to Kafka's defaults. */
 const NODE_CONFIGS = {
   ...Object.fromEntries(Object.keys(CONFIGS).map((name) => [name, undefined])),
   'group.initial.rebalance.delay.ms': 0,
   'leader.imbalance.check.interval.seconds': 10,
 };
 
-// The nodes keep their data in the temporary directory. With one of our own, an interrupted run leaves no files.
+// The nodes keep their data in the temporary directory. A separate directory lets an interrupted run remove it.
 const scratch = mkdtempSync(join(tmpdir(), 'kafka-predictions-'));
 process.env.TMPDIR = scratch;
 process.once('exit', () => rmSync(scratch, { recursive: true, force: true, maxRetries: 5 }));
@@ -77,7 +77,7 @@ function startJvm(bootstrap, events) {
   const closed = once(child, 'close');
   const kill = () => child.kill('SIGKILL');
   process.prependOnceListener('exit', kill);
-  // A JVM that has failed would distort the figure. Node then exits, and that kills the other processes.
+  // A JVM that has failed would distort the measurement. Node then exits, and that kills the other processes.
   child.once('exit', (code, signal) => {
     process.off('exit', kill);
     if (!child.killed) throw new Error(`Clients.java exited with ${code ?? signal}; see its output above`);

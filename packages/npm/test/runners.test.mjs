@@ -9,7 +9,7 @@ import { Project } from './project.mjs';
 
 const project = new Project();
 
-/** Two tests, because fake timers once made every later cluster hang. */
+/** Two tests, because fake timers used to make every later cluster hang. */
 const testsWith = (useFakeTimers, advance) => `
   for (const name of ['first', 'second']) test(name, async (context) => {
     ${useFakeTimers};

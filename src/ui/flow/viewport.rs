@@ -41,7 +41,7 @@ pub fn use_arrangement(viewport: &NodeRef, board: &NodeRef, flow: &Flow) -> (Arr
     let fitted = use_state_eq(|| Arrangement { level: LARGEST_FITTED, runs_down: false });
     let chosen = use_state_eq(|| None::<Arrangement>);
     let sizes = [use_size(viewport), use_size(board)];
-    // Lessons point at records, and an application is opened to see them.
+    // Lessons point at records, and a visitor who opens an application wants to see its records.
     let needs_records = ui.guide.is_lesson || flow.focus != FlowFocus::Cluster;
     let smallest = if needs_records { SMALLEST_WITH_RECORDS } else { 0 };
     use_effect_with((*chosen, smallest, node_ids(flow), sizes), {

@@ -1,4 +1,5 @@
-//! SaslHandshake and SaslAuthenticate (key 36) outside a login. `security::authentication` serves those of a login.
+//! Refuses SaslHandshake and SaslAuthenticate (key 36) while no login is in progress. During a login,
+//! `security::authentication` handles them.
 
 use bytes::Bytes;
 use shore_wire::codec::DecodeError;

@@ -13,7 +13,7 @@ use crate::cluster::Cluster;
 
 const NODE: NodeId = NodeId(1);
 
-/// Sends 400 records, 1,000 in a second.
+/// Sends 400 records, at a rate of 1,000 per second.
 const PRODUCER: &str = "add-producer name=north topic=t generator=numbered rate=1000 limit=400";
 const CONSUMER: &str = "add-consumer name=one group=readers topics=t";
 

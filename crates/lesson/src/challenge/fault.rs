@@ -13,7 +13,7 @@ pub(super) struct Fault {
     /// The time before the first step.
     delay: Wait,
     targets: Targets,
-    /// The steps are repeated for all targets, in a random order. Otherwise they are taken for a random one.
+    /// The steps are repeated for all targets, in a random order. Otherwise they apply to one random target.
     hits_all_targets: bool,
     steps: Vec<Step>,
 }

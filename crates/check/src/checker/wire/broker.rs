@@ -18,7 +18,7 @@ pub(crate) struct BrokerState {
     pub leader_epochs: BTreeMap<(Uuid, i32), i32>,
     /// The leader epochs of the partitions of internal topics that the broker leads.
     pub coordinator_epochs: BTreeMap<TopicAndPartition, i32>,
-    /// Whether the broker has led a partition with several replicas.
+    /// Whether the broker has ever led a partition with several replicas.
     pub has_followers: bool,
     high_watermarks: BTreeMap<TopicAndPartition, i64>,
     pub log_starts: BTreeMap<TopicAndPartition, i64>,
@@ -64,7 +64,7 @@ impl BrokerState {
         self.groups.remove_topic(topic);
     }
 
-    /// Sets the log start and the high watermark of a new leader. As a follower, it moved them without events.
+    /// Sets the log start and the high watermark of a new leader. A follower emits no events when they change.
     pub fn on_leader_epoch(&mut self, topic_partition: TopicAndPartition, start: i64, high_watermark: i64) {
         self.log_starts.insert(topic_partition.clone(), start);
         self.high_watermarks.insert(topic_partition, high_watermark);
