@@ -13,14 +13,14 @@ const CLIENTS = fileURLToPath(new URL('Clients.java', import.meta.url));
 const CLIENT_OPTIONS = ['-Xmx256m', '-XX:+UseSerialGC', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error'];
 const BROKER_IDS = [1, 2, 3];
 const CONTROLLER_ID = 101;
-/** Resets the configs that the oracle's brokers override to Kafka's defaults. */
+/** The oracle's brokers override some configs. These nodes use Kafka's defaults for them. */
 const NODE_CONFIGS = {
   ...Object.fromEntries(Object.keys(CONFIGS).map((name) => [name, undefined])),
   'group.initial.rebalance.delay.ms': 0,
   'leader.imbalance.check.interval.seconds': 10,
 };
 
-// The nodes keep their data in the temporary directory. A separate directory lets an interrupted run remove it.
+// The nodes keep their data in TMPDIR. Each run has its own, and removes it even if the run is interrupted.
 const scratch = mkdtempSync(join(tmpdir(), 'kafka-predictions-'));
 process.env.TMPDIR = scratch;
 process.once('exit', () => rmSync(scratch, { recursive: true, force: true, maxRetries: 5 }));
