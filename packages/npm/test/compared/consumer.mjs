@@ -330,7 +330,9 @@ export const CASES = {
         [...sequence],
       ];
     };
-    return withConsumer(recordEvents, { retry: { retries: 1, restartOnFailure } })(side);
+    // Only kafkajs must wait for its sockets. Our consumer restarts without a callback, which is the default.
+    const retry = side.isOurs ? { retries: 1 } : { retries: 1, restartOnFailure };
+    return withConsumer(recordEvents, { retry })(side);
   },
   'a batch has events': withConsumer(async ({ consumer, take }) => {
     const starts = collect(consumer, 'START_BATCH_PROCESS');

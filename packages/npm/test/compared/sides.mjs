@@ -88,7 +88,7 @@ async function runOn(api, cluster, run) {
     [side.admin, side.producer] = await Promise.all([side.connect(side.kafka.admin()), side.newProducer()]);
     return await run(side);
   } catch (error) {
-    error.message = `${api === own ? 'ours' : 'kafkajs'}: ${error.message}`;
+    error.message = `${side.isOurs ? 'ours' : 'kafkajs'}: ${error.message}`;
     throw error;
   } finally {
     await Promise.allSettled(side.clients.map((client) => client.disconnect()));
@@ -101,7 +101,7 @@ class Side {
   #sockets = [];
 
   constructor(api, cluster) {
-    Object.assign(this, { api, cluster });
+    Object.assign(this, { api, cluster, isOurs: api === own });
     this.kafka = this.newKafka();
   }
 
@@ -115,7 +115,7 @@ class Side {
       retry,
       ...options,
     };
-    if (this.api === own) return this.cluster.kafka(config);
+    if (this.isOurs) return this.cluster.kafka(config);
     return new kafkajs.Kafka({ socketFactory: this.#openSocket, ...config });
   };
 
