@@ -27,6 +27,8 @@ const isRelease = process.env.TRUNK_PROFILE === 'release';
 const hasPython = !(isRelease && process.env.SHORE_ONE_MODULE);
 /** Where the site will be published. Only the sitemap and the canonical links need it. */
 const siteUrl = process.env.SHORE_SITE_URL?.replace(/\/*$/, '/');
+const { GITHUB_SERVER_URL, GITHUB_REPOSITORY } = process.env;
+const repositoryUrl = GITHUB_REPOSITORY && `${GITHUB_SERVER_URL}/${GITHUB_REPOSITORY}`;
 const { build } = await importTool('esbuild');
 
 /** The path in the site and the size of each asset, by its name without the hash. */
@@ -70,7 +72,10 @@ function writePages() {
   const worksOffline = isRelease && !isServedByTrunk;
   let html = withHashes(template);
   if (worksOffline) html = html.replace('<html', '<html data-offline');
-  if (process.env.SHORE_WITH_DOCS) html = html.replace('<html', '<html data-docs');
+  const addLink = (label, url) => html.replace('</nav>', `<a href="${url}">${label}</a></nav>`);
+  if (process.env.SHORE_WITH_DOCS) html = addLink('Docs', './docs/').replace('<html', '<html data-docs');
+  if (repositoryUrl)
+    html = addLink('Source', repositoryUrl).replace('<html', `<html data-repository="${repositoryUrl}"`);
   const pages = staticPages(html, lessons, siteUrl);
   for (const [folder, page] of pages) {
     mkdirSync(join(staging, folder), { recursive: true });

@@ -1,5 +1,6 @@
-// The HTML files of the lessons, their index and the glossary. Each is index.html with text that needs no wasm. Their
-// markup follows src/ui/learn, so that nothing moves when the UI takes its place.
+// The HTML files of the lessons, their index, the glossary and "Use in tests". Each is index.html with text that needs
+// no wasm. Their markup follows src/ui/learn, so that nothing moves when the UI takes its place.
+import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 
 import { importTool } from '../editor/build.mjs';
@@ -15,6 +16,7 @@ export function staticPages(template, files, siteUrl) {
   const pages = [
     indexPage(lessons, files.get('course/chapters.md'), loadingCard),
     glossaryPage(lessons, files.get('course/glossary.md'), loadingCard),
+    testingPage(template.includes('data-docs')),
     ...lessons.map((lesson) => lessonPage(lesson, main)),
   ];
   return new Map([
@@ -32,13 +34,14 @@ export function sitemap(folders, siteUrl) {
   ].join('\n');
 }
 
-function render(template, { folder, title, description, main }) {
+function render(template, { folder, title, description, main, section = 'learn/', isStatic = false }) {
   const toRoot = folder.replace(/[^/]+/g, '..');
   return template
     .replace(/(?<=<title>)[^<]*|(?<="og:title" content=")[^"]*/g, () => escapeHtml(`${title} · kafka-shore`))
     .replace(/(?<=description" content=")[^"]*/g, () => escapeHtml(description))
-    .replace(' class="here"', '')
-    .replace('href="./learn/"', '$& class="here"')
+    .replace(' aria-current="page"', '')
+    .replace(`href="./${section}"`, '$& aria-current="page"')
+    .replace('<html', isStatic ? '<html data-static' : '<html')
     .replace(/<main.*<\/main>/s, () => main)
     .replace(/(?<=(href|src)=")\.\//g, toRoot);
 }
@@ -63,7 +66,7 @@ function lessonPage({ folder, title, question, chapter, steps, text }, main) {
         <p class="question muted">${escapeHtml(question)}</p>
         ${steps > 0 ? `<div class="steps"><i class="now"></i>${'<i></i>'.repeat(steps - 1)}</div>` : ''}
       </header>
-      <div class="lesson-body" tabindex="0"><div class="prose">${prose(text)}</div></div>
+      <div class="lesson-body stack" tabindex="0"><div class="prose">${prose(text)}</div></div>
       <footer><a class="button plain" href="./learn/">All lessons</a></footer>
     </section></div>`;
   return {
@@ -102,6 +105,21 @@ function glossaryPage(lessons, glossary, loadingCard) {
     description,
     main: textPage('Glossary', description, content + loadingCard),
   };
+}
+
+/** Without the documentation beside the page, a link to one of its files becomes the file's path. */
+function testingPage(hasDocs) {
+  const file = readFileSync(new URL('../www/use-in-tests.md', import.meta.url), 'utf8');
+  const [, title, description] = file.match(/^# (.*)\s+(.*)/);
+  const urlOf = (title) => `./docs/documents/${title.replaceAll(' ', '_')}.html`;
+  const toLink = (_, title, path) => (hasDocs ? `[${title}](${urlOf(title)})` : `The guide is \`${path}\`.`);
+  const card = ({ heading, body }) => {
+    const text = marked.parse(body.replace(/\[(.*?)\]\(\.\.\/(.*?)\)/g, toLink));
+    return `<section class="prose"><h3>${heading}</h3>${text.replaceAll('<pre>', '<pre class="code-block">')}</section>`;
+  };
+  const content = `<div class="chapters">${sections(file).map(card).join('\n')}</div>`;
+  const folder = 'use-in-tests/';
+  return { folder, section: folder, isStatic: true, title, description, main: textPage(title, description, content) };
 }
 
 function textPage(heading, subtitle, content) {

@@ -8,7 +8,7 @@ let cluster;
 let lesson = [undefined, []];
 let applications = [];
 let current;
-const topologyPane = Object.assign(document.createElement('div'), { className: 'topology-pane', tabIndex: 0 });
+const topologyPane = Object.assign(document.createElement('div'), { className: 'topology-pane stack', tabIndex: 0 });
 const load = async () => {
   bundle = await import(assetUrl('editor/pane.js'));
   bundle.setCluster(cluster);

@@ -4,6 +4,8 @@
 import { isEmbedded } from './urls.js';
 
 const KEY_STEP = 16;
+const CLICK_STEP = 64;
+const DOUBLE_CLICK_MS = 400;
 const KEY_PREFIX = 'kafka-shore size ';
 
 const setSize = (pane, size) => document.documentElement.style.setProperty(`--${pane}-size`, size);
@@ -11,12 +13,17 @@ const setSize = (pane, size) => document.documentElement.style.setProperty(`--${
 class PaneSplitter extends HTMLElement {
   #observer = new ResizeObserver(() => this.#announce());
 
+  #pressedSize = 0;
+  #growTimer;
+
   constructor() {
     super();
     this.onpointerdown = (event) => {
       event.preventDefault();
       this.setPointerCapture(event.pointerId);
+      this.#pressedSize = this.#size;
     };
+    this.onclick = () => this.#growUnlessDragged();
     this.onpointermove = (event) => this.#drag(event);
     this.onkeydown = (event) => this.#handleKey(event);
     this.ondblclick = () => this.#reset();
@@ -28,7 +35,7 @@ class PaneSplitter extends HTMLElement {
       this.role = 'separator';
       this.tabIndex = 0;
       this.ariaLabel = `Size of the ${this.dataset.pane}`;
-      this.title = 'Drag to resize. A double click resets the size.';
+      this.title = 'Drag to resize, or click to enlarge. A double click resets the size.';
     });
     this.#observer.observe(this);
   }
@@ -56,6 +63,13 @@ class PaneSplitter extends HTMLElement {
     this.#resize(this.#isVertical ? right - event.clientX : bottom - event.clientY);
   }
 
+  /** Not everybody can drag. The second click of a double click must still hit the splitter, so this waits for it. */
+  #growUnlessDragged() {
+    clearTimeout(this.#growTimer);
+    if (this.#size !== this.#pressedSize) return;
+    this.#growTimer = setTimeout(() => this.#resize(this.#size + CLICK_STEP), DOUBLE_CLICK_MS);
+  }
+
   #handleKey(event) {
     const [growKey, shrinkKey] = this.#isVertical ? ['ArrowLeft', 'ArrowRight'] : ['ArrowUp', 'ArrowDown'];
     if (event.key === growKey) this.#resize(this.#size + KEY_STEP);
@@ -73,6 +87,7 @@ class PaneSplitter extends HTMLElement {
   }
 
   #reset() {
+    clearTimeout(this.#growTimer);
     setSize(this.dataset.pane, null);
     this.#announce();
     withStorage((storage) => storage.removeItem(this.#storageKey));

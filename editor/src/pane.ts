@@ -140,8 +140,8 @@ class Pane {
     const restore = plainButton('Restore', () => this.#restore());
     const files = isLesson ? [restore] : [this.#menu(), rename, remove];
     const languages = this.#challenge?.languageSwitch ?? '';
-    const actions = element('div', { className: 'program-actions' }, ...files, this.#stop, this.#run);
-    const tools = element('div', { className: 'code-tools' }, this.#title, languages, this.#unsaved, actions);
+    const actions = element('div', { className: 'program-actions row' }, ...files, this.#stop, this.#run);
+    const tools = element('div', { className: 'code-tools row' }, this.#title, languages, this.#unsaved, actions);
     this.elements = [this.#fileList, tools, this.#source, outputSplitter(), this.#output];
     for (const [name, source] of saved?.load() ?? sandboxPrograms()) this.#add(name, source);
     // The challenge may have gained a language since its files were saved.
@@ -303,7 +303,12 @@ class Pane {
       ? new Topology(name, source, on)
       : new Program(name, source, on, this.#challenge?.systems);
     if (program instanceof Topology) program.update(this.#applications, false);
-    const button = element('button', { onclick: () => this.#show(program) }, element('i', {}), name);
+    const button = element(
+      'button',
+      { className: 'option', onclick: () => this.#show(program) },
+      element('i', {}),
+      name,
+    );
     this.#programs.set(program, button);
     this.#fileList.append(button);
     return program;

@@ -97,7 +97,11 @@ export class Program {
     this.#starting.remove();
     if (kind === 'ready') return;
     const row = element('p', { className: kind }, text);
-    if (line) row.append(' ', element('button', { onclick: () => this.editor.goTo(line) }, `line ${line}`));
+    if (line)
+      row.append(
+        ' ',
+        element('button', { className: 'inline-link', onclick: () => this.editor.goTo(line) }, `line ${line}`),
+      );
     if (payload)
       row.append(
         '\n',

@@ -13,6 +13,7 @@ use shore_view::message::Pricing;
 use yew::prelude::*;
 
 use super::browser;
+use super::caption;
 use super::clicks::defer_during_clicks;
 use super::compare::{run_banner, use_comparison};
 use super::context::{PageState, Ui};
@@ -21,22 +22,18 @@ use super::editor::discard_temporary_programs;
 use super::editor::topology::TopologyPane;
 use super::flow::{self, use_flow_updates};
 use super::header::Header;
-use super::keys::listen_for_shortcuts;
+use super::keys::{Escape, listen_for_shortcuts};
 use super::learn::challenge::replay_banner;
 use super::learn::saved;
 use super::live::source;
 use super::motion::Motion;
 use super::not_running::NotRunning;
-use super::notices::{Announcer, Banners, Toast, replay_progress};
+use super::notices::{Banners, Toast, replay_progress};
 use super::projects::{self, use_project_updates};
 use super::site::PageView;
 use super::url_query::{use_cluster_in_url, use_selection_in_url};
-use super::welcome::{self, Welcome};
 use super::worker_link::WorkerLink;
 use super::workspace::workspace;
-
-/// The number of events in one announcement for screen readers.
-const MAX_ANNOUNCED: usize = 3;
 
 const PRICING_KEY: &str = "kafka-shore pricing";
 const FORMATS_KEY: &str = "kafka-shore formats";
@@ -99,17 +96,21 @@ pub fn Page(props: &PageProps) -> Html {
     {
         let ui = ui.clone();
         let paused = state.0.screen.clock.paused;
-        use_effect_with(paused, move |&paused| {
-            let listener = listen_for_shortcuts(ui, paused);
+        let escape = match &state.0 {
+            App { is_presenting: true, selection: None, .. } => Escape::LeavesPresent,
+            _ => Escape::ClosesPanel,
+        };
+        use_effect_with((paused, escape), move |&(paused, escape)| {
+            let listener = listen_for_shortcuts(ui, paused, escape);
             move || drop(listener)
         });
     }
 
     {
         let ui = ui.clone();
-        // The selection and the dialog belong to the previous view, which the Back button can leave at any time.
+        // Present, the selection and the dialog belong to the previous view, which the Back button can leave at any time.
         use_effect_with(props.view.clone(), move |_| {
-            ui.send(Msg::Select(None));
+            ui.send(Msg::Present(false));
             ui.send(Msg::SetDialog(None));
         });
     }
@@ -142,7 +143,7 @@ pub fn Page(props: &PageProps) -> Html {
     use_effect_with(app.header().map(|header| header.title.clone()), |title| {
         let default = match source() {
             Source::Broker => "Your running broker",
-            Source::Simulator => "A Kafka cluster in this tab",
+            Source::Simulator => caption::HEADLINE,
         };
         browser::set_title(title.as_deref().unwrap_or(default))
     });
@@ -152,19 +153,15 @@ pub fn Page(props: &PageProps) -> Html {
         None if app.compare.open_run.is_some() => Some(run_banner(&ui, &app.compare, screen)),
         None => props.lesson.is_none().then(|| replay_progress(&ui, screen)),
     };
-    let important = app.events.iter().rev().filter(|event| event.is_important());
-    let announced: Vec<_> = important.take(MAX_ANNOUNCED).cloned().collect();
+    let is_presenting = app.is_presenting && has_cluster;
     html! {
         <ContextProvider<Ui> context={ui.clone()}>
-            <div class={classes!("page", screen.clock.paused.then_some("paused"))}>
+            <div class={classes!("page", screen.clock.paused.then_some("paused"), is_presenting.then_some("presenting"))}>
                 <Header clock={screen.clock} outage={screen.outage()} worker_state={app.worker_state.clone()}
                     cluster={screen.clusters.as_ref().map(|both| both.site(both.shown).name.clone())}
                     live={screen.live.clone()}
                     {is_temporary} shows_comparison={app.view() == View::Compare} />
                 <Banners running={is_running} storage={screen.storage.clone()} crash={app.crash.clone()} />
-                if has_cluster && !is_temporary && props.view == PageView::Cluster && !app.is_editor_open {
-                    <Welcome />
-                }
                 { replay }
                 if has_cluster {
                     { workspace(&ui, props, app, &motion) }
@@ -175,7 +172,6 @@ pub fn Page(props: &PageProps) -> Html {
             { dialogs(&ui, app) }
             <TopologyPane state={app.flow.clone()} is_paused={app.screen.clock.paused} />
             <Toast notice={app.notice.clone()} />
-            <Announcer events={announced} />
         </ContextProvider<Ui>>
     }
 }
@@ -209,7 +205,7 @@ const UPDATES_PER_LIST_REFRESH: u32 = 4;
 /// Starts the worker, and asks it for one update of the screen per frame.
 fn start_worker(ui: Ui, motion: Motion, start: Start, lesson: Option<AttrValue>) {
     if lesson.is_some() {
-        welcome::dismiss();
+        caption::dismiss_headline();
     }
     let link = ui.link.clone();
     let page = ui.clone();

@@ -46,7 +46,7 @@ pub fn prefers_reduced_motion() -> bool {
 
 /// Whether the style sheets use their layout for phones.
 pub fn is_narrow() -> bool {
-    matches_media("(max-width: 719px)")
+    matches_media("(width < 640px)")
 }
 
 fn matches_media(query: &str) -> bool {
@@ -151,6 +151,11 @@ pub fn is_embedded() -> bool {
 /// Whether `docs/` was built beside the page.
 pub fn has_documentation() -> bool {
     document_element().has_attribute("data-docs")
+}
+
+/// The address of the project's source code, if the build knows it.
+pub fn repository_url() -> Option<String> {
+    document_element().get_attribute("data-repository")
 }
 
 /// Encodes bytes in URL-safe base64.

@@ -9,6 +9,7 @@ use shore_view::text;
 use yew::prelude::*;
 
 use super::context::Ui;
+use super::icons::icon;
 use super::live;
 
 /// One of several buttons that choose a view.
@@ -24,6 +25,15 @@ pub fn anchored_button(anchor: &'static str, label: &'static str, onclick: Callb
 
 pub fn slim_button(label: &'static str, onclick: Callback<MouseEvent>) -> Html {
     html! { <button class="button slim" {onclick}>{ label }</button> }
+}
+
+pub fn icon_button(label: &'static str, path: &'static str, onclick: Callback<MouseEvent>) -> Html {
+    html! { <button class="button plain icon" aria-label={label} title={label} {onclick}>{ icon(path) }</button> }
+}
+
+/// The field that narrows a list. `label` names the list for screen readers, as in "Filter events".
+pub fn filter_field(label: impl Into<AttrValue>, value: &str, oninput: Callback<InputEvent>) -> Html {
+    html! { <input type="search" placeholder="Filter" aria-label={label.into()} value={value.to_owned()} {oninput} /> }
 }
 
 /// The name of an item, as a button that shows the item in the panel.

@@ -3,7 +3,7 @@
 use core::time::Duration;
 
 use shore_base::NodeId;
-use shore_sim::{Action, LinkAction, LinkEnd, NodeAction};
+use shore_sim::{Action, LinkAction, LinkEnd, NodeAction, SLOW_LINK};
 use shore_view::message::{DiskState, Faults, Node, NodeState, Screen};
 use yew::prelude::*;
 
@@ -23,6 +23,8 @@ pub struct FaultProps {
     pub others: Vec<(i32, AttrValue)>,
     /// The other nodes that have slow links.
     pub slow_others: Vec<i32>,
+    /// What a repair of slow links returns to.
+    pub normal_latency: Duration,
     /// Whether each menu is a popover behind a button, instead of always visible.
     #[prop_or_default]
     pub is_collapsed: bool,
@@ -37,6 +39,9 @@ impl FaultProps {
             faults: node.faults.clone(),
             slow_others: others.clone().filter(|other| other.faults.has_slow_links).map(|other| other.id).collect(),
             others: others.map(|other| (other.id, other.name().to_lowercase().into())).collect(),
+            normal_latency: Some(Duration::from_micros(screen.timing.latency_micros))
+                .filter(|it| *it < SLOW_LINK)
+                .unwrap_or(NORMAL_LINKS),
             is_collapsed,
         }
     }
@@ -89,7 +94,7 @@ struct Menu<'a> {
 fn menu(props: &FaultProps, menu: Menu<'_>) -> Html {
     let Menu { kind, title, state, choices, .. } = menu;
     if !props.is_collapsed {
-        return html! { <fieldset class="faults"><legend>{ title }</legend>{ choices }</fieldset> };
+        return html! { <fieldset class="faults stack card"><legend>{ title }</legend>{ choices }</fieldset> };
     }
     let id = format!("{kind}-{}", props.id);
     let anchor = format!("{kind}:{}", props.id);
@@ -100,7 +105,8 @@ fn menu(props: &FaultProps, menu: Menu<'_>) -> Html {
                 style={format!("anchor-name:--{id}")} aria-label={label.clone()} title={label}>
                 { icon(menu.icon) }
             </button>
-            <fieldset class="faults" popover="auto" id={id.clone()} style={format!("position-anchor:--{id}")}>
+            <fieldset class="faults stack floating" popover="auto" id={id.clone()}
+                style={format!("position-anchor:--{id}")}>
                 <legend>{ title }</legend>{ choices }
             </fieldset>
         </>
@@ -136,7 +142,7 @@ fn isolation_button(ui: &Ui, props: &FaultProps) -> Html {
                 { icon(icons::ISOLATE) }
             </button>
         },
-        false => html! { <div class="actions"><button class="button" {title} {onclick}>{ verb }</button></div> },
+        false => html! { <div class="actions row"><button class="button" {title} {onclick}>{ verb }</button></div> },
     }
 }
 
@@ -180,7 +186,7 @@ fn link_choices(ui: &Ui, props: &FaultProps) -> Html {
     let is_slow = props.faults.has_slow_links;
     let set_latency =
         |id, latency| LinkAction::SetLatency { of: Some(LinkEnd::Node(NodeId(id))), latency, jitter: Duration::ZERO };
-    let mut slow = vec![set_latency(props.id, if is_slow { NORMAL_LINKS } else { SLOW_LINKS })];
+    let mut slow = vec![set_latency(props.id, if is_slow { props.normal_latency } else { SLOW_LINKS })];
     // Repairing this node also resets its links to other slow nodes, so slow those again. If all others are slow, that
     // would undo the whole repair.
     if is_slow && props.slow_others.len() < props.others.len() {

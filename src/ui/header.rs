@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use gloo::utils::document_element;
 use shore_page_model::protocol::{Origin, ProjectCommand};
 use shore_page_model::state::{Dialog, Source, WorkerState};
 use shore_view::message::{Clock, LiveStatus, Outage};
@@ -9,10 +10,11 @@ use yew::prelude::*;
 
 use super::browser;
 use super::context::use_ui;
+use super::elements::icon_button;
 use super::icons::{self, icon, logo};
 use super::live::{self, source};
 use super::router::{Link, Location, url_of_file, url_of_route, use_current_location};
-use super::site::{PageView, Route};
+use super::site::Route;
 
 #[derive(PartialEq, Properties)]
 pub struct HeaderProps {
@@ -74,43 +76,50 @@ pub struct BarProps {
     pub children: Html,
 }
 
-/// The top bar with the site navigation.
+/// The top bar with the site navigation. `index.html` and the documentation have the same links.
 #[component]
 pub fn Bar(props: &BarProps) -> Html {
-    let Location { route: current, view, .. } = use_current_location();
-    let is_learning = current.is_of_course() && view == PageView::Cluster;
-    // The cluster of a link or a lesson exists only in memory, so the way back from its topics must not leave it.
-    let (cluster, cluster_name) = match current.cluster() {
-        Route::Sandbox if source() == Source::Broker => (Route::Sandbox, "Cluster"),
-        Route::Lesson { .. } if is_learning => (Route::Sandbox, "Sandbox"),
-        Route::Sandbox => (Route::Sandbox, "Sandbox"),
-        temporary => (temporary, "Cluster"),
-    };
-    let mut links = [
-        (Some(cluster), PageView::Cluster, cluster_name, !is_learning && view == PageView::Cluster),
-        (Some(Route::Learn), PageView::Cluster, "Learn", is_learning),
-        (None, PageView::Topics, "Topics", matches!(view, PageView::Topics | PageView::Topic { .. })),
-        (None, PageView::Schemas, "Schemas", view == PageView::Schemas),
-        (None, PageView::Security, "Security", view == PageView::Security),
-    ];
-    if !source().runs_lessons() {
-        // Learn leaves this cluster, so it comes last.
-        links[1..].rotate_left(1);
-    }
+    let route = use_current_location().route;
+    let home = if source() == Source::Broker { "Cluster" } else { "Sandbox" };
+    let has_stage = !route.is_of_course() || matches!(route, Route::Lesson { .. });
     html! {
         <header class="bar">
-            <h1 class="brand">{ logo() }{ "kafka-shore" }</h1>
+            if has_stage {
+                { skip_link("Skip to the stage", ".stage-region, .topics-region") }
+            } else {
+                { skip_link("Skip to the content", "main") }
+            }
+            if matches!(route, Route::Lesson { .. }) {
+                { skip_link("Skip to the lesson", ".lesson-body") }
+            }
+            <h1 class="brand group">{ logo() }{ "kafka-shore" }</h1>
             <nav class="site-nav" aria-label="Main" hidden={browser::is_embedded()}>
-                { for links.into_iter().map(|(to, view, name, is_current)| html! {
-                    <Link {to} {view} classes={classes!(is_current.then_some("here"))}>{ name }</Link>
-                }) }
+                <Link to={Route::Sandbox} is_current={route == Route::Sandbox}>{ home }</Link>
+                <Link to={Route::Learn} is_current={route.is_of_course()}>{ "Learn" }</Link>
+                if source() == Source::Simulator {
+                    <a href={url_of_file("use-in-tests/")}>{ "Use in tests" }</a>
+                }
                 if browser::has_documentation() {
                     <a href={url_of_file("docs/")}>{ "Docs" }</a>
+                }
+                if let Some(href) = browser::repository_url() {
+                    <a {href}>{ "Source" }</a>
                 }
             </nav>
             { props.children.clone() }
         </header>
     }
+}
+
+/// It is a button, because the URL's fragment has the route.
+fn skip_link(label: &'static str, target: &'static str) -> Html {
+    let onclick = move |_| {
+        let found = browser::query_all(&document_element(), target).pop();
+        if let Some(element) = found.or_else(|| browser::query_all(&document_element(), "main").pop()) {
+            let _ = element.focus();
+        }
+    };
+    html! { <button class="button primary skip-link" {onclick}>{ label }</button> }
 }
 
 #[component]
@@ -125,9 +134,7 @@ pub fn ThemeButton() -> Html {
         })
     };
     let (label, path) = if *dark { ("Use light theme", icons::SUN) } else { ("Use dark theme", icons::MOON) };
-    html! {
-        <button class="button plain icon" {onclick} aria-label={label} title={label}>{ icon(path) }</button>
-    }
+    icon_button(label, path, onclick)
 }
 
 #[component]

@@ -11,9 +11,18 @@ use web_sys::{Element, HtmlElement, KeyboardEvent};
 use super::browser::query_all;
 use super::context::Ui;
 use super::live::source;
+use super::preferences::Preference;
+use super::present;
+
+/// What Esc does outside of dialogs and menus.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Escape {
+    ClosesPanel,
+    LeavesPresent,
+}
 
 /// Handles the shortcuts that the help lists, until the listener is dropped.
-pub fn listen_for_shortcuts(ui: Ui, paused: bool) -> EventListener {
+pub fn listen_for_shortcuts(ui: Ui, paused: bool, escape: Escape) -> EventListener {
     // The listener must not be passive, so that it can stop the space key from scrolling.
     let options = EventListenerOptions::enable_prevent_default();
     EventListener::new_with_options(&window(), "keydown", options, move |event| {
@@ -29,6 +38,12 @@ pub fn listen_for_shortcuts(ui: Ui, paused: bool) -> EventListener {
             |selector: &str| target.as_ref().is_some_and(|element| matches!(element.closest(selector), Ok(Some(_))));
         let is_typing = is_in("input, textarea, select, dialog, .editor-pane, [role=menu]");
         match event.key().as_str() {
+            key if key.chars().count() == 1 && !Preference::SingleKeyShortcuts.is_on() => {}
+            "Escape" if !is_in("dialog") && escape == Escape::LeavesPresent => ui.send(Msg::Present(false)),
+            key @ ("PageDown" | "PageUp") if escape == Escape::LeavesPresent && !is_in("dialog") => {
+                event.prevent_default();
+                if key == "PageDown" { present::go_forward(&ui) } else { present::go_back() }
+            }
             // A dialog closes on its own.
             "Escape" if !is_in("dialog") => {
                 ui.send(Msg::Select(None));
@@ -38,7 +53,7 @@ pub fn listen_for_shortcuts(ui: Ui, paused: bool) -> EventListener {
                 let other_views = ".view-switch [aria-pressed=false]:not(.to-comparison)";
                 click_if_found(|| query_all(&document_element(), other_views).pop());
             }
-            key @ ("n" | "N" | "c" | "C" | "+" | "-" | "0") if !is_typing => {
+            key @ ("n" | "N" | "c" | "C" | "f" | "F" | "+" | "-" | "0") if !is_typing => {
                 let button = format!("[aria-keyshortcuts='{}']", key.to_uppercase());
                 click_if_found(|| query_all(&document_element(), &button).pop());
             }

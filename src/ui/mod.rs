@@ -2,6 +2,7 @@
 
 mod app;
 mod browser;
+mod caption;
 mod clicks;
 mod clusters;
 mod code;
@@ -25,6 +26,8 @@ mod not_running;
 mod notices;
 mod other_tabs;
 mod panel;
+mod preferences;
+mod present;
 mod projects;
 mod record_text;
 mod router;
@@ -36,7 +39,6 @@ mod time;
 mod toolbar;
 mod topics;
 mod url_query;
-mod welcome;
 mod worker_link;
 mod workspace;
 

@@ -1,16 +1,17 @@
-//! Messages that appear on their own: banners, toasts, and announcements for screen readers.
+//! Messages that appear on their own: banners and toasts.
 
 use std::rc::Rc;
 
 use gloo::timers::callback::Timeout;
 use shore_page_model::state::{Crash, Dialog, Msg, Notice};
 use shore_sim::{Action, ClockAction};
-use shore_view::message::{EventEntry, Screen, Storage};
+use shore_view::message::{Screen, Storage};
 use shore_view::text;
 use yew::prelude::*;
 
 use super::context::{Ui, use_ui};
 use super::elements::slim_button;
+use super::preferences::Preference;
 use super::projects;
 
 #[derive(PartialEq, Properties)]
@@ -32,17 +33,17 @@ pub fn Banners(props: &BannersProps) -> Html {
     html! {
         <>
             if let Some(reason) = props.storage.memory_only.as_ref().filter(|_| !*memory_dismissed) {
-                <div class="banner banner-info" role="status">
+                <div class="banner in-memory row" role="status">
                     <p>
                         <b>{ "In memory only. " }</b>
                         { reason.clone() }
                         { " Leaving or reloading this page deletes the cluster." }
                     </p>
-                    <button class="button" onclick={dismiss_memory}>{ "Dismiss" }</button>
+                    <button class="button slim" onclick={dismiss_memory}>{ "Dismiss" }</button>
                 </div>
             }
             if let Some(reason) = &props.storage.full {
-                <div class="banner banner-error" role="alert">
+                <div class="banner tone-bad row" role="alert">
                     <p>
                         <b>{ "Storage is full: " }</b>{ reason.clone() }
                         { ". Stored records are safe, but producers get KAFKA_STORAGE_ERROR. Delete a project \
@@ -52,12 +53,12 @@ pub fn Banners(props: &BannersProps) -> Html {
                 </div>
             }
             if let Some(Crash { trace, lost }) = &props.crash {
-                <div class="banner banner-error" role="alert">
+                <div class="banner tone-bad row" role="alert">
                     <p><b>{ "The cluster crashed. " }</b>{ recovery_text(props.running, *lost) }</p>
                     if props.running {
                         { save_or_leave(&ui) }
                     }
-                    <button class="button" onclick={dismiss_crash}>{ "Dismiss" }</button>
+                    <button class="button slim" onclick={dismiss_crash}>{ "Dismiss" }</button>
                     <details><summary>{ "Error details" }</summary><pre>{ trace.clone() }</pre></details>
                 </div>
             }
@@ -77,14 +78,15 @@ fn recovery_text(is_running: bool, is_lost: bool) -> &'static str {
 pub fn replay_progress(ui: &Ui, screen: &Screen) -> Html {
     let Some(end) = screen.tasks.replay_end_micros else { return Html::default() };
     let now = screen.clock.now_micros.min(end);
+    let stop = ui.on_command(Action::Clock(ClockAction::Pause));
     html! {
-        <div class="banner banner-info replay">
+        <div class="banner replay row">
             <p>
                 <b>{ "Replaying the run: " }</b>
                 { format!("{} of {}", text::clock_in_seconds(now), text::clock_in_seconds(end)) }
             </p>
             <progress aria-label="Replay of the run" max={end.to_string()} value={now.to_string()}></progress>
-            <button class="button" onclick={ui.on_command(Action::Clock(ClockAction::Pause))}>{ "Stop here" }</button>
+            <button class="button slim" onclick={stop}>{ "Stop here" }</button>
         </div>
     }
 }
@@ -113,7 +115,7 @@ pub fn Toast(props: &ToastProps) -> Html {
     let ui = use_ui();
     {
         let ui = ui.clone();
-        let expiring = props.notice.as_ref().filter(|notice| notice.undo.is_none());
+        let expiring = props.notice.as_ref().filter(|notice| notice.undo.is_none() && Preference::ToastsExpire.is_on());
         use_effect_with(expiring.map(|notice| notice.number), move |number| {
             let timeout = number.map(|_| Timeout::new(TOAST_MILLIS, move || ui.send(Msg::DismissNotice)));
             move || drop(timeout)
@@ -127,7 +129,7 @@ pub fn Toast(props: &ToastProps) -> Html {
     html! {
         <div role="status" aria-live="polite">
             if let Some(notice) = &props.notice {
-                <div class={classes!("toast", notice.is_error.then_some("toast-error"),
+                <div class={classes!("toast", "floating", "group", notice.is_error.then_some("toast-error"),
                     notice.undo.is_some().then_some("with-undo"))}>
                     <span>{ notice.text.clone() }</span>
                     { notice.undo.clone().map(undo_button) }
@@ -136,37 +138,4 @@ pub fn Toast(props: &ToastProps) -> Html {
             }
         </div>
     }
-}
-
-#[derive(PartialEq, Properties)]
-pub struct AnnouncerProps {
-    /// The latest important events, newest first.
-    pub events: Vec<Rc<EventEntry>>,
-}
-
-/// Time between two announcements, so that a screen reader can finish one before the next.
-const ANNOUNCE_MILLIS: u32 = 1_500;
-
-/// Announces important events to screen readers.
-#[component]
-pub fn Announcer(props: &AnnouncerProps) -> Html {
-    // The id of the last announced event, and the announcement.
-    let announced = use_state(|| (0, String::new()));
-    let latest = use_mut_ref(Vec::new);
-    latest.borrow_mut().clone_from(&props.events);
-    let has_unannounced_events = props.events.first().is_some_and(|event| event.id != announced.0);
-    {
-        let announced = announced.clone();
-        use_effect_with(has_unannounced_events.then_some(announced.0), move |last| {
-            let announce = move |last| {
-                let latest = latest.borrow();
-                let unannounced = latest.iter().rev().filter(|event| event.id > last);
-                let text: Vec<_> = unannounced.map(|event| event.announcement()).collect();
-                announced.set((latest.first().map_or(last, |event| event.id), text.join(". ")));
-            };
-            let timeout = last.map(|last| Timeout::new(ANNOUNCE_MILLIS, move || announce(last)));
-            move || drop(timeout)
-        });
-    }
-    html! { <p class="sr-only" role="log" aria-label="Announcements" aria-live="polite">{ announced.1.clone() }</p> }
 }

@@ -92,6 +92,14 @@ pub fn navigate_to_view(route: &Route, view: &PageView, entry: HistoryEntry) {
     change_url(&route.path_to(view), js_sys::Array::new().into(), entry == HistoryEntry::Replace);
 }
 
+/// Leaves Topics, Schemas or Security for the stage of the same cluster.
+pub fn return_to_stage() {
+    let Location { route, view, mut params, .. } = Location::current();
+    if view != PageView::Cluster {
+        change_url(&route.path_to(&PageView::Cluster), to_js(&Vec::from_iter(params.remove_entry(CLUSTER))), false);
+    }
+}
+
 pub fn current_params() -> QueryParams {
     let pairs: Vec<(String, String)> = serde_wasm_bindgen::from_value(current_param_pairs()).unwrap_or_default();
     pairs.into_iter().collect_map()
@@ -116,6 +124,8 @@ pub struct LinkProps {
     pub view: PageView,
     #[prop_or_default]
     pub classes: Classes,
+    #[prop_or_default]
+    pub is_current: bool,
     pub children: Html,
 }
 
@@ -142,5 +152,6 @@ pub fn Link(props: &LinkProps) -> Html {
             change_url(&path, to_js(&Vec::from_iter(&cluster)), false);
         }
     };
-    html! { <a class={props.classes.clone()} {href} {onclick}>{ props.children.clone() }</a> }
+    let current = props.is_current.then_some("page");
+    html! { <a class={props.classes.clone()} {href} aria-current={current} {onclick}>{ props.children.clone() }</a> }
 }

@@ -215,10 +215,12 @@ fn needed_acls(ui: &Ui, needed: &[NeededAcl]) -> Html {
     let row = |(index, acl): (usize, &NeededAcl)| {
         let status = match &acl.status {
             AclStatus::Allowed => html! { <span class="muted">{ "Allowed" }</span> },
-            AclStatus::Forbidden { pattern } => html! { <span class="tag bad">{ format!("Deny on {pattern}") }</span> },
-            AclStatus::Missing { denials: 0, .. } => html! { <span class="tag bad">{ "Missing" }</span> },
+            AclStatus::Forbidden { pattern } => {
+                html! { <span class="tag tone-bad">{ format!("Deny on {pattern}") }</span> }
+            }
+            AclStatus::Missing { denials: 0, .. } => html! { <span class="tag tone-bad">{ "Missing" }</span> },
             AclStatus::Missing { denials, .. } => {
-                html! { <span class="tag bad">{ "Denied " }{ text::count(*denials, "time") }</span> }
+                html! { <span class="tag tone-bad">{ "Denied " }{ text::count(*denials, "time") }</span> }
             }
         };
         html! {
@@ -236,7 +238,7 @@ fn needed_acls(ui: &Ui, needed: &[NeededAcl]) -> Html {
         AclStatus::Allowed | AclStatus::Forbidden { .. } => None,
     });
     html! {
-        <aside class="needed-acls" aria-label="Needed ACLs">
+        <aside class="needed-acls stack" aria-label="Needed ACLs">
             <h3>{ "ACLs that were needed in this run" }</h3>
             <p class="muted">{ "Taken from the requests of your clients." }</p>
             { table(&["Principal", "Needed", ""], groups.collect()) }
@@ -329,7 +331,7 @@ fn principal(principal: &str) -> Html {
 }
 
 fn throttle_tag(millis: u32) -> Html {
-    html! { <span class="tag warning">{ "Throttled " }{ text::duration(u64::from(millis) * 1_000) }</span> }
+    html! { <span class="tag tone-warning">{ "Throttled " }{ text::duration(u64::from(millis) * 1_000) }</span> }
 }
 
 fn add_button(ui: &Ui, label: &'static str, control: &'static str, dialog: Dialog) -> Html {

@@ -7,6 +7,7 @@ use shore_page_model::state::{App, Tab, View, WorkerState};
 use yew::prelude::*;
 
 use super::app::PageProps;
+use super::caption::CaptionBar;
 use super::compare::CompareView;
 use super::context::Ui;
 use super::drawer::Drawer;
@@ -45,7 +46,7 @@ pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html
         Tab::Requests if app.filter.evidence.is_some() => Some("with-metrics"),
         _ => None,
     };
-    let shows_overview = matches!(view, View::Overview | View::BothClusters);
+    let needs_height = matches!(view, View::Flow | View::Overview | View::BothClusters);
     let class = classes!(
         "work",
         drawer_class,
@@ -53,28 +54,26 @@ pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html
         lesson.is_some().then_some("in-lesson"),
         shows_editor.then_some("with-editor"),
         app.selection.is_some().then_some("with-panel"),
-        ((view == View::Flow || shows_overview) && shows_stage).then_some("with-flow")
+        (needs_height && shows_stage).then_some("with-flow")
     );
-    let has_legend = lesson.is_none() && shows_stage && !shows_editor && !shows_overview;
     let shared_app = Rc::new(app.clone());
     // Yew matches children from the last one. If their number changed, the editor would lose the focus.
     html! {
         <main {class} tabindex="-1" data-challenge-pane={app.challenge.as_ref().map(|it| it.pane.name())}>
             { pane_tabs(ui, app) }
-            if shows_stage {
-                { toolbar(ui, app) }
-            }
+            { toolbar(ui, app, &props.view) }
+            <CaptionBar app={shared_app.clone()} start={props.start.clone()} />
             { main_region(ui, props, app, motion) }
             if shows_comparison {
-                <div class="time" hidden=true></div>
+                <div class="time group" hidden=true></div>
             } else if !app.source.controls_time() {
                 { live::bars::time_bar(ui, app) }
             } else if app.worker_state == WorkerState::Running {
                 <TimeBar clock={screen.clock} history={screen.history.clone()}
-                    is_paused_by_lesson={app.progress.is_pausing}
+                    is_paused_by_lesson={app.progress.is_pausing} is_presenting={app.is_presenting}
                     rebuilt_percent={screen.tasks.rebuilt_percent} />
             } else {
-                <div class="time"></div>
+                <div class="time group"></div>
             }
             if shows_stage {
                 { splitter("drawer", "horizontal", !app.is_drawer_closed) }
@@ -88,7 +87,7 @@ pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html
                     <LessonColumn {name} app={shared_app.clone()} start={props.start.clone()} />
                 }
                 { splitter("panel", "vertical", app.selection.is_some()) }
-                <Panel app={shared_app} {has_legend} />
+                <Panel app={shared_app} />
             </div>
         </main>
     }
@@ -110,7 +109,7 @@ fn main_region(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html {
         PageView::Schemas => ("Schemas", "topics-region", schemas(app, None)),
         PageView::Security => ("Security", "topics-region", security(app, None)),
     };
-    html! { <section key={label} {class} aria-label={label}>{ content }</section> }
+    html! { <section key={label} {class} aria-label={label} tabindex="-1">{ content }</section> }
 }
 
 /// The brokers, the flow, or the figure of a lesson.

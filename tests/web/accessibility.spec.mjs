@@ -220,10 +220,12 @@ test('important events are announced to screen readers', { tag: '@long' }, async
   await waitForNewRecords(page);
   await page.evaluate(recordTexts, '[role=log][aria-label=Announcements]');
   const waitForAnnouncement = (text) => until(async () => (await recordedTexts(page)).some((it) => text.test(it)));
-  await addTopic(page, 'letters', 1);
-  await waitForAnnouncement(/letters: Created with 1 partition/);
   await addConsumer(page, { Group: 'billing' });
-  await waitForAnnouncement(/billing: Generation \d+.*3 members/);
+  await waitForAnnouncement(/^billing has rebalanced\. 3 members share the partitions/);
+  await page.getByRole('button', { name: 'Kill broker 2' }).click();
+  await waitForAnnouncement(/^Broker \d now leads orders-\d/);
+  const announced = await recordedTexts(page);
+  assert.equal(announced.filter((text) => text.includes('was killed')).length, 1, 'the countdown is not announced');
 });
 
 test('nothing moves for visitors who prefer reduced motion', { tag: '@long' }, async ({ page }) => {

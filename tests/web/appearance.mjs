@@ -14,7 +14,7 @@ export async function assertAccessible(page, what) {
 
 /** Runs in the page. Returns the violations that axe finds. */
 export async function axeViolations() {
-  const { violations } = await axe.run();
+  const { violations } = await axe.run({ rules: { 'target-size': { enabled: true } } });
   return violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html.slice(0, 160)}`));
 }
 

@@ -157,7 +157,7 @@ test('an unclean election loses records, and the old leader truncates them', { t
     await dialog(page).getByRole('button', { name: 'Add a config' }).click();
     await dialog(page).getByLabel('Config', { exact: true }).last().selectOption(name);
     await dialog(page).getByLabel(name, { exact: true }).fill(value);
-    await dialog(page).getByRole('button', { name: 'Save' }).click();
+    await dialog(page).getByRole('button', { name: 'Change' }).click();
     await waitForDialogClose(page);
   };
   await setConfig('min.insync.replicas', '1');

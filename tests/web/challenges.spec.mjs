@@ -217,7 +217,7 @@ test('a challenge is solved with dialogs, after a failed run was replayed', { ta
   await column(page).getByText('before your last change').waitFor();
   await page.reload();
   await button(page, 'Consumer ledger-1').click();
-  await button(panel(page), 'Crash').click();
+  await button(panel(page), 'Kill').click();
   await button(changes(page), 'Start ledger-1 again').waitFor();
   await changes(page).getByText('commit from before to after').waitFor();
   await assertSolved(page);

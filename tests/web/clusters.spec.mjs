@@ -100,7 +100,7 @@ test('a dialog closes when the Back button changes its cluster', LONG, async ({ 
   const choose = (name) => button(page.getByRole('group', { name: 'Cluster', exact: true }), name).click();
   await choose('east');
   await page.getByRole('link', { name: 'Topics', exact: true }).click();
-  await page.getByRole('link', { name: 'Cluster', exact: true }).first().click();
+  await button(page, 'Brokers').first().click();
   await choose('west');
   await page.getByRole('link', { name: 'Topics', exact: true }).click();
   await page.getByRole('link', { name: 'orders', exact: true }).click();

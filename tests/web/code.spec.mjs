@@ -213,13 +213,13 @@ test('a producer and two consumers run side by side on the stage', { tag: '@long
   // The programs keep running while another tab is shown. Requests carry the card names, which anchor the animations.
   await page.getByRole('tab', { name: 'Requests' }).click();
   await page.getByRole('button', { name: 'Empty fetches and heartbeats' }).click();
-  await page.getByLabel('Find in requests').fill('my-app-3');
+  await page.getByLabel('Filter requests').fill('my-app-3');
   await rows(page).filter({ hasText: 'Fetch' }).first().waitFor();
   await showEditor(page);
 
   // The ledger has the records of programs.
   await showTab(page, 'Records');
-  await page.getByLabel('Find a key or value').fill('paid');
+  await page.getByLabel('Filter records').fill('paid');
   await rows(page)
     .filter({ hasText: /my-app.*payment-done-0.*paid.*Acknowledged/ })
     .first()
@@ -252,7 +252,7 @@ test('a producer and two consumers run side by side on the stage', { tag: '@long
   await waitForOutput(page, /^Stopped$/);
   await members(page, 'others').waitFor({ state: 'detached' });
   await members(page, 'my-app3').click();
-  await panel(page).getByRole('button', { name: 'Crash' }).click();
+  await panel(page).getByRole('button', { name: 'Kill' }).click();
   await press(page, 'consumer.ts');
   await waitForOutput(page, 'Stopped: a client of the program has crashed');
 

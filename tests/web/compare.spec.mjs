@@ -42,7 +42,7 @@ test('a run becomes a comparison, which a reload keeps and a link reproduces', a
   await page.getByText('acks=2 is not possible').waitFor();
   await variant(page, 'A').fill('acks=1');
   await button(page, 'Edit the end').click();
-  await fill(page, { Time: '0:35' }, 'Save');
+  await fill(page, { Time: '0:35' }, 'Change');
   await page.getByLabel('Runs of each variant').selectOption('1');
   await button(page, 'Run').click();
   await waitForResults(page);

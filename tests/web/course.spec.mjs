@@ -129,7 +129,7 @@ test('only the first answer of a review counts for practice, which a file keeps'
   for (const name of ['The broker deletes it', 'It stays in the log', '42'])
     await page.getByRole('button', { name }).click();
   assert.match(await practiceAfter(page, 1), /1 question/);
-  const file = await download(page, page.getByRole('button', { name: 'Save to a file' }));
+  const file = await download(page, page.getByRole('button', { name: 'Save as a file' }));
   await page.evaluate(() => localStorage.clear());
   assert.equal(await practiceAfter(page, 3), '');
   await page.getByLabel('Load from a file').setInputFiles(file);

@@ -55,7 +55,7 @@ const DIALOGS = {
   'Add partitions': ofTopic('Add partitions'),
   'Configs of a topic': ofTopic(/configs/i),
   Reassign: ofPartition(/^Reassign/),
-  'Assign zones': inCluster('Assign zones'),
+  'Cluster settings': inCluster('Cluster settings'),
   'Rolling restart': inCluster('Rolling restart'),
   'Add a connector': (page) => press(page, 'Flow').then(() => chooseInAdd(page, 'Connector')),
 };
@@ -88,7 +88,7 @@ test('an example that is opened from a link becomes a project', { tag: '@long' }
   await page.goto(CLUSTER);
   await press(page, 'Examples');
   await dialog(page).getByText('Share group queue').click();
-  await page.getByText('Crash a printer').first().waitFor();
+  await page.getByText('Kill a printer').first().waitFor();
   await waitForProject(page, 'Share group queue');
 });
 

@@ -57,7 +57,7 @@ test('an isolated leader loses the records that it has acknowledged with acks=1'
   await page.getByRole('button', { name: `Reconnect broker ${leader}` }).click();
   await showTab(page, 'Events');
   // The list draws only its newest rows, and a slow run has more events after the loss.
-  await page.getByPlaceholder('Find').fill('risky');
+  await page.getByPlaceholder('Filter').fill('risky');
   const truncation = rows(page).filter({ hasText: /risky-0.*truncated/ });
   await truncation.waitFor();
   await stopProducer(page, producer);
@@ -98,7 +98,7 @@ test('a lost response duplicates a record without idempotence', { tag: '@long' }
   await stopProducer(page, producer);
   assert.equal(await highWatermark(page, 'orders'), (await figure(producer, 'sent')) + 1);
   await showTab(page, 'Requests');
-  await page.getByLabel('Find in requests').fill('response lost');
+  await page.getByLabel('Filter requests').fill('response lost');
   await rows(page)
     .filter({ hasText: /Produce.*response lost/ })
     .waitFor();
@@ -209,7 +209,8 @@ test('metrics have a time range, and the latency of each group', { tag: '@long' 
     .first()
     .waitFor();
   await page.getByLabel('Shown period').selectOption('1 minute');
-  await untilEqual(() => page.locator('.plot svg').first().getAttribute('viewBox'), '0 0 60 100');
+  const tickSeconds = async () => (await page.locator('.chart-axis span').allInnerTexts()).map(toSeconds);
+  await untilEqual(async () => await tickSeconds().then((ticks) => ticks.at(-1) - ticks[0]), 60);
   await takePicture(page, 'metrics-range');
   const csv = readFileSync(await download(page, page.getByRole('button', { name: 'Save as CSV' })), 'utf8');
   assert.equal(csv.trim().split('\n').length, 61);
@@ -342,3 +343,5 @@ async function checkAppearance(page, name) {
   }
   await page.setViewportSize(viewport);
 }
+
+const toSeconds = (time) => time.split(':').reduce((sum, part) => sum * 60 + Number(part), 0);

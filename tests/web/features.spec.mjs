@@ -75,9 +75,9 @@ test('topics can be created, configured, extended and truncated', { tag: '@long'
   await dialog(page).getByRole('button', { name: 'Remove retention.ms' }).click();
   await dialog(page).getByRole('button', { name: 'Add a config' }).click();
   await dialog(page).getByLabel('Config', { exact: true }).selectOption('cleanup.policy');
-  await fill(page, { 'cleanup.policy': 'keep' }, 'Save');
+  await fill(page, { 'cleanup.policy': 'keep' }, 'Change');
   await waitForDialogError(page, /INVALID_CONFIG: .* String must be one of: compact, delete/);
-  await fill(page, { 'cleanup.policy': 'compact' }, 'Save');
+  await fill(page, { 'cleanup.policy': 'compact' }, 'Change');
   await waitForDialogClose(page);
   await fact(page, 'cleanup.policy').getByText('compact').waitFor();
   await fact(page, 'retention.ms').waitFor({ state: 'detached' });

@@ -226,7 +226,7 @@ test('a standby takes over from a crashed instance', { tag: '@long' }, async ({ 
   await setSpeed(page, 10);
   await button(page, 'Add instance').click();
   await untilEqual(() => page.getByText('up to date').count(), 2);
-  await button(node(page, 'client:words-1'), 'Crash').click();
+  await button(node(page, 'client:words-1'), 'Kill').click();
   await untilEqual(() => page.getByText('active', { exact: true }).count(), 4);
   await page.getByText('was active here').first().waitFor();
   await page.getByText('was the standby').first().waitFor();

@@ -53,9 +53,9 @@ test('records of a share group are released, rejected and accepted by hand', asy
 
   await showGroup(page, 'workers');
   await panel(page).getByRole('button', { name: 'Edit configs' }).click();
-  await fill(page, { 'Lock duration': '1000' }, 'Save');
+  await fill(page, { 'Lock duration': '1000' }, 'Change');
   await waitForDialogError(page, /share.record.lock.duration.ms/);
-  await fill(page, { 'Lock duration': '20000' }, 'Save');
+  await fill(page, { 'Lock duration': '20000' }, 'Change');
   await fact(page, 'Lock duration').getByText('20 s').waitFor();
 });
 

@@ -46,7 +46,7 @@ const visibleCallouts = (page) =>
 function recordStageTexts() {
   globalThis.stageTexts = new Set();
   const record = () => {
-    for (const element of document.querySelectorAll('#app :is(.stage-region, .toolbar, .time) *')) {
+    for (const element of document.querySelectorAll('#app :is(.stage-region, .toolbar, .caption-bar, .time) *')) {
       if (element.closest('[hidden], .no-producers > .producers, .no-consumers > .consumers')) continue;
       // A real program needs the names of its library.
       if (element.closest('.listing code')) continue;
@@ -226,7 +226,7 @@ test('a lesson leads from the index to its advice', { tag: '@long' }, async ({ p
   // Progress can move to another browser, and the sandbox is unchanged.
   await page.getByRole('link', { name: 'Learn', exact: true }).click();
   await page.getByText(/^1 of \d+ lessons done/).waitFor();
-  const file = await download(page, page.getByRole('button', { name: 'Save to a file' }));
+  const file = await download(page, page.getByRole('button', { name: 'Save as a file' }));
   await page.evaluate(() => localStorage.clear());
   await page.reload();
   await page.getByText(/^0 of \d+ lessons done/).waitFor();

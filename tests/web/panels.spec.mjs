@@ -77,7 +77,7 @@ test('a request can be made to fail', { tag: '@long' }, async ({ page }) => {
   await waitForNewRecords(page);
   await pause(page);
   await showTab(page, 'Requests');
-  await page.getByPlaceholder('Find').fill('Produce');
+  await page.getByPlaceholder('Filter').fill('Produce');
   await rows(page).filter({ hasText: 'Produce' }).first().click();
   await panel(page)
     .getByLabel(/^Fault for the next Produce of/)
@@ -85,7 +85,7 @@ test('a request can be made to fail', { tag: '@long' }, async ({ page }) => {
   await panel(page).getByRole('button', { name: 'Make this fail' }).click();
   await takePicture(page, 'make-fail');
   await resume(page);
-  await page.getByPlaceholder('Find').fill('');
+  await page.getByPlaceholder('Filter').fill('');
   await showTab(page, 'Events');
   await page
     .getByRole('tabpanel')

@@ -300,7 +300,7 @@ test('an import makes a project, whose groups are set up as a whole', { tag: '@l
   await button(page, 'Show orders').click();
   await showGroup(page, 'billing');
   await button(panel(page), 'Members and settings').click();
-  await fill(page, { Members: '20', 'Time per record': '5' }, 'Apply');
+  await fill(page, { Members: '20', 'Time per record': '5' }, 'Change');
   await waitForDialogClose(page);
   await group(page, 'billing').getByText('14 without partitions').waitFor();
   await pause(page);
@@ -350,3 +350,41 @@ async function writeStore(stores) {
   await new Promise((resolve) => request.addEventListener('success', resolve));
   request.result.close();
 }
+
+test('cluster settings survive a reload, and reach a link and Compare', { tag: '@long' }, async ({ page, context }) => {
+  const settings = async (tab) => {
+    await chooseInCluster(tab, 'Cluster settings');
+    const values = await dialog(tab)
+      .locator('input[type=text], select')
+      .evaluateAll((all) => all.map((it) => it.value));
+    await tab.keyboard.press('Escape');
+    await waitForDialogClose(tab);
+    return values;
+  };
+  await page.goto(SANDBOX);
+  await waitForNewRecords(page);
+  await chooseInCluster(page, 'Cluster settings');
+  await fill(page, { Latency: '4' }, 'Change');
+  await waitForDialogClose(page);
+  await untilEqual(() => settings(page), ['4', '', '', '']);
+
+  await chooseInCluster(page, 'Cluster settings');
+  await dialog(page).getByLabel('Controllers').selectOption('1');
+  await dialog(page).getByLabel('Timeouts').selectOption("Kafka's defaults");
+  await fill(page, { Zones: 'b, a, b' }, 'Start a new run');
+  await page.getByText('Run 2 has started').waitFor();
+  const expected = ['4', 'b, a, b', 'on', 'on'];
+  await untilEqual(() => settings(page), expected);
+  await waitForNewRecords(page);
+  await page.reload();
+  await page.getByText('1 of 1 up').waitFor();
+  await untilEqual(() => settings(page), expected);
+
+  await page.getByRole('button', { name: 'Share', exact: true }).click();
+  const linked = await open(context, await dialog(page).getByLabel('Link to a new cluster').inputValue());
+  await linked.getByText('1 of 1 up').waitFor();
+  await untilEqual(() => settings(linked), expected);
+  await page.keyboard.press('Escape');
+  await page.getByRole('button', { name: 'Compare', exact: true }).click();
+  await page.getByText('3 brokers in 2 zones, 1 controller, links of 4.0 ms').waitFor();
+});

@@ -175,7 +175,7 @@ test('offsets are reset to a time, or past one record, as the preview says', LON
   await dialog(page).getByLabel('Keep the timestamps').check();
   await button(dialog(page), 'Import 6 records').click();
   await waitForDialogClose(page);
-  await page.getByRole('navigation', { name: 'Main' }).getByRole('link').first().click();
+  await button(page.getByRole('group', { name: 'View' }), 'Brokers').click();
   await showGroup(page, 'billing');
   const column = (within, index) => within.locator(`tbody td:nth-child(${index})`).allInnerTexts();
   const committed = () => column(panel(page).getByRole('table').first(), 2);

@@ -45,7 +45,7 @@ test('a denied consumer gets its ACL on the Security screen', async ({ page }) =
 
   await test.step('a link warns of a password', async () => {
     await page.getByRole('button', { name: 'Add user' }).click();
-    await fill(page, { Name: 'alice', Password: 'hunter2' }, 'Save');
+    await fill(page, { Name: 'alice', Password: 'hunter2' }, 'Add');
     await waitForDialogClose(page);
     await region('Users')
       .getByRole('row', { name: /alice SCRAM/ })

@@ -7,6 +7,7 @@ import {
   batches,
   broker,
   chooseInCluster,
+  dialog,
   fill,
   group,
   panel,
@@ -74,10 +75,10 @@ test('racks are assigned in one step, killed and started', { tag: '@long' }, asy
   const script = ['create-topic name=orders partitions=3', 'add-producer topic=orders rate=2 keys=6'];
   await page.goto(sharedRoute(6, script));
   await page.getByText('6 of 6 brokers up').waitFor();
-  await chooseInCluster(page, 'Assign zones');
-  await fill(page, { 'Zone names': 'north, north' }, 'Assign');
+  await chooseInCluster(page, 'Cluster settings');
+  await dialog(page).getByLabel('Zones').first().fill('north, north');
   await waitForDialogError(page, 'the rack north is listed twice');
-  await fill(page, { 'Zone names': 'north, east, south' }, 'Assign');
+  await fill(page, { Zones: 'north, east, south' }, 'Change');
   await chooseInCluster(page, 'Spread replicas');
   await page.getByText('spread the replicas when it has ended').waitFor();
   await setSpeed(page, 20);

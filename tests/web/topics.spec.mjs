@@ -23,7 +23,7 @@ import {
   waitForNewRecords,
 } from './page.mjs';
 
-const navLink = (page, name) => page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name, exact: true });
+const navLink = (page, name) => page.locator('.site-nav, .view-switch').getByRole('link', { name, exact: true });
 const records = (page) => page.getByRole('region', { name: 'Records', exact: true });
 const record = (page, offset) => records(page).getByRole('button', { name: new RegExp(`^Record ${offset} of`) });
 const row = (page, text) => records(page).getByRole('row').filter({ hasText: text });

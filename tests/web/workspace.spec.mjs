@@ -174,9 +174,9 @@ test('with twelve topics, the stage draws the selected and the pinned ones', { t
   await addTopic(page, 'new', 1);
   await untilEqual(drawn, ['new', 'streams-wordcount-output']);
 
-  const tabs = page.getByRole('navigation', { name: 'Main' });
-  await tabs.getByRole('link', { name: 'Topics' }).click();
-  await tabs.getByRole('link').first().click();
+  const views = page.getByRole('group', { name: 'View' });
+  await views.getByRole('link', { name: 'Topics' }).click();
+  await button(views, 'Brokers').click();
   await button(page, 'Show new').waitFor();
 });
 

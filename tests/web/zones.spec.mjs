@@ -75,14 +75,14 @@ test('three zones fit a laptop, and their traffic has a price', LONG, async ({ p
 test('zones keep their clients, latencies and faults after a reload', LONG, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
-  await chooseInCluster(page, 'Assign zones');
-  await fill(page, {}, 'Assign');
+  await chooseInCluster(page, 'Cluster settings');
+  await fill(page, { Zones: 'a, b, c' }, 'Change');
   await setSpeed(page, 20);
   await zone(page, 'c').waitFor();
   await page.getByText('Rolling restart:').waitFor({ state: 'detached' });
   await setSpeed(page, 1);
   await chooseInCluster(page, 'Latency between zones');
-  await fill(page, { 'One way': '30' }, 'Set');
+  await fill(page, { 'One way': '30' }, 'Change');
   await waitForDialogClose(page);
   await button(page, 'Kill zone a').click();
   await page.getByText('2 of 3 brokers up').waitFor();

@@ -59,6 +59,7 @@ pub fn check_sources() -> Outcome {
     check_web_sources()?;
     dependencies()?;
     style::check()?;
+    crate::style_sheets::check()?;
     clippy(&format!("--all-targets {NATIVE_PACKAGES}")).go()?;
     check_rustdoc()?;
     setup::wasm_target()?;

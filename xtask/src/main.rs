@@ -17,6 +17,7 @@ mod parts;
 mod runner;
 mod setup;
 mod style;
+mod style_sheets;
 mod test;
 mod test_build;
 

@@ -24,8 +24,9 @@ export const DOCUMENTS = ENTRIES.map(({ path }) => path).filter((path) => path.e
 /** Documents link to the page with the address of `cargo xtask serve`. */
 export const LOCAL_PAGE = 'http://localhost:8080/';
 const { GITHUB_SERVER_URL, GITHUB_REPOSITORY, GITHUB_SHA } = process.env;
+export const REPOSITORY = GITHUB_REPOSITORY && `${GITHUB_SERVER_URL}/${GITHUB_REPOSITORY}`;
 /** Without a known repository, links to source files become plain text. */
-const SOURCES = GITHUB_SHA ? `${GITHUB_SERVER_URL}/${GITHUB_REPOSITORY}/blob/${GITHUB_SHA}/` : 'unlinked:';
+const SOURCES = GITHUB_SHA ? `${REPOSITORY}/blob/${GITHUB_SHA}/` : 'unlinked:';
 
 export function plugin(app) {
   checkContents(app.logger);
@@ -95,7 +96,7 @@ function categorize(exported) {
 
 /** The page's colours and fonts, and the visitor's choice of light or dark. */
 function renderPageTheme() {
-  const [variables] = /^:root \{.*?^\}/ms.exec(readFileSync(`${ROOT}www/styles/base.css`, 'utf8'));
+  const [variables] = /^:root \{.*?^\}/ms.exec(readFileSync(`${ROOT}www/styles/tokens.css`, 'utf8'));
   const script = "localStorage.setItem('tsd-theme', localStorage.getItem('kafka-shore theme') ?? 'os')";
   return JSX.createElement(JSX.Raw, { html: `<style>${variables}</style><script>${script}</script>` });
 }

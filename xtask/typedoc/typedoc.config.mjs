@@ -1,5 +1,5 @@
 // `cargo xtask build-docs` runs TypeDoc with these options. docs/README.md lists the documents.
-import { adaptMarkdown, DOCUMENTS, HOME, LOCAL_PAGE, plugin } from './plugin.mjs';
+import { adaptMarkdown, DOCUMENTS, HOME, LOCAL_PAGE, plugin, REPOSITORY } from './plugin.mjs';
 
 export default {
   name: 'kafka-shore docs',
@@ -24,7 +24,13 @@ export default {
   validation: { notExported: false },
 
   theme: 'shore',
-  navigationLinks: { Sandbox: LOCAL_PAGE, Learn: `${LOCAL_PAGE}#/learn` },
+  navigationLinks: {
+    Sandbox: LOCAL_PAGE,
+    Learn: `${LOCAL_PAGE}learn/`,
+    'Use in tests': `${LOCAL_PAGE}use-in-tests/`,
+    Docs: `${LOCAL_PAGE}docs/`,
+    ...(REPOSITORY && { Source: REPOSITORY }),
+  },
   favicon: '../../www/icons/shore.svg',
   customCss: 'style.css',
   highlightLanguages: [

@@ -109,6 +109,9 @@ pub(crate) struct Link {
 }
 
 const MAX_BYTES_IN_TRANSIT: usize = 32 << 20;
+/// The latency of all links in a new world.
+pub const USUAL_LATENCY: Duration = Duration::from_millis(1);
+
 /// A shorter latency models a normal network, and is no fault.
 const SLOW_LATENCY: Duration = Duration::from_millis(100);
 
@@ -145,7 +148,7 @@ impl Links {
         Self {
             conns: BTreeMap::new(),
             next_conn: 1,
-            default: (Duration::from_millis(1), Duration::ZERO),
+            default: (USUAL_LATENCY, Duration::ZERO),
             latencies: SmallMap::new(),
             cuts: BTreeSet::new(),
             zones: Zones::default(),
@@ -290,7 +293,12 @@ impl Links {
 
     pub fn set_latency(&mut self, one: Endpoint, other: Endpoint, latency: Duration, jitter: Duration) {
         for route in [(one, other), (other, one)] {
-            self.latencies.insert(route, (latency, jitter));
+            // A repaired link follows later changes of the default.
+            if (latency, jitter) == self.default {
+                self.latencies.remove(&route);
+            } else {
+                self.latencies.insert(route, (latency, jitter));
+            }
         }
     }
 

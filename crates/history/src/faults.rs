@@ -4,8 +4,7 @@ use shore_base::{Duration, NodeId};
 use shore_sim::snapshot::{NodeSnapshot, NodeState};
 use shore_sim::{Action, ClusterAction, DiskFault, LinkAction, LinkEnd, NodeAction, World, ZoneAction};
 
-/// From this latency on, the links of a node count as a fault.
-pub const SLOW_LINK: Duration = Duration::from_millis(20);
+pub use shore_sim::SLOW_LINK;
 
 /// The actions that give another cluster the same disk faults, killed nodes, cut or slow links between nodes, and
 /// faults of zones and of the link to a second cluster. They omit clock drift, jitter, rules and the links of clients.

@@ -242,6 +242,14 @@ impl<W: Watcher> Timeline<W> {
         self.advance_to(Position { steps: u64::MAX, at: until })
     }
 
+    /// Passes the events of the last inputs to the watcher, and returns them. A host with a paused clock calls this,
+    /// because nothing else would.
+    pub fn flush_events(&mut self) -> Vec<Event> {
+        let mut events = Vec::new();
+        self.state.collect_events(&mut events);
+        events
+    }
+
     /// Advances from the live end.
     pub(crate) fn advance_to(&mut self, position: Position) -> Vec<Event> {
         let events = self.state.advance(position);

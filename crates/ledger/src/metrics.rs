@@ -97,9 +97,10 @@ impl Metrics {
         totals
     }
 
-    /// Like [`Traffic::written`] of all topics, without the cost of merging histograms.
-    pub fn written(&self, seconds: std::ops::Range<u64>) -> u64 {
-        self.buckets_in(seconds).flatten().map(|(_, traffic)| traffic.written).sum()
+    /// Like [`Traffic::written`] of some topics, without the cost of merging histograms.
+    pub fn written(&self, seconds: std::ops::Range<u64>, is_counted: impl Fn(&str) -> bool) -> u64 {
+        let counted = self.buckets_in(seconds).flatten().filter(|(topic, _)| is_counted(topic));
+        counted.map(|(_, traffic)| traffic.written).sum()
     }
 
     fn buckets_in(&self, seconds: std::ops::Range<u64>) -> impl Iterator<Item = &Bucket> {

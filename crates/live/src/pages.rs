@@ -213,7 +213,7 @@ impl Pages {
             begin_micros: begin.as_micros(),
             end_micros: end.as_micros(),
             is_at_end: true,
-            throughput: throughput(ledger.metrics(), begin, end - Duration::from_secs(1)),
+            throughput: throughput(world, &self.observer, begin, end - Duration::from_secs(1)),
             marks: self.marks.newest(Side::First),
             ..History::default()
         };

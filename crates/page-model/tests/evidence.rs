@@ -7,6 +7,7 @@ use shore_broker::NodeConfig;
 use shore_history::reload::{self, Kept, Problems, Reload};
 use shore_history::timeline::{Input, Position, Timeline};
 use shore_ledger::WithLedger;
+use shore_page_model::state::caption::Caption;
 use shore_page_model::state::command_line;
 use shore_page_model::state::summary::{outcomes, replica, zones};
 use shore_sim::layout::{Layout, base_config, fixed_node_configs, on_localhost};
@@ -29,6 +30,99 @@ const ISOLATED_LEADER: &[(&str, u64)] = &[
     ("isolate of=1", 15),
     ("reconnect of=1", 10),
 ];
+
+#[test]
+fn the_caption_tells_each_story_in_stages() {
+    // The action, the seconds after it, and the caption then. An empty action only waits.
+    let stories: [&[(&str, u64, &str)]; 5] = [
+        &[
+            ("", 15, "Quiet: shop sends to t, and g reads t."),
+            (
+                "kill-node node=1",
+                2,
+                "Warning: Broker 1 was killed. Writes to t-0 wait until its session expires and the controller fences \
+                 it. (7 s left)",
+            ),
+            ("", 9, "Warning: Broker 2 now leads t-0. No acknowledged record was lost."),
+            (
+                "kill-node node=2",
+                11,
+                "Warning: The controller has fenced broker 2. t-0 has fewer in-sync replicas than min.insync.replicas. \
+                 Writes with acks=all fail.",
+            ),
+            (
+                "start-node node=2",
+                0,
+                "Warning: Broker 2 has started. It reads its logs, and registers with the controller.",
+            ),
+            ("", 3, "Warning: Broker 2 is back. All its replicas are in sync."),
+            ("", 20, "Warning: Broker 1 is down. t-0 has replicas that are out of sync."),
+        ],
+        &[
+            (
+                "kill-node node=3",
+                1,
+                "Warning: Broker 3 was killed. Writes with acks=all wait for its replicas, at most until its session \
+                 expires and the controller fences it. (7 s left)",
+            ),
+            ("", 10, "Warning: The controller has fenced broker 3. No acknowledged record was lost."),
+            ("kill-node node=101", 0, "Warning: Controller 101 was killed. The quorum needs a new active controller."),
+            (
+                "kill-node node=102",
+                1,
+                "Warning: Controller 102 was killed. Without a majority of the controllers, no leader can change.",
+            ),
+        ],
+        &[
+            ("add-producer name=fast topic=t rate=2 acks=1", 1, "Normal: a was added to g."),
+            (
+                "isolate of=1",
+                1,
+                "Warning: Broker 1 is isolated from the other nodes. It leads t-0 without replicating, until its \
+                 session expires and the controller fences it. (8 s left)",
+            ),
+            (
+                "",
+                12,
+                "Loss: Acknowledged records of t-0 were lost. The records had not been replicated to the new leader.",
+            ),
+        ],
+        &[
+            (
+                "add-consumer name=b group=g topics=t session-timeout=6s",
+                5,
+                "Normal: g has rebalanced. a has t-0. b has none.",
+            ),
+            ("vanish actor=a", 1, "Warning: a was killed. It keeps t-0 until its session expires. (at most 5 s left)"),
+            ("", 9, "Warning: g has rebalanced. b has t-0. The group handled 7 records twice."),
+            ("", 15, "Quiet: shop sends to t, and g reads t."),
+        ],
+        &[
+            ("stop-node node=1", 3, "Warning: Broker 2 now leads t-0. No acknowledged record was lost."),
+            ("start-node node=1", 15, "Normal: Broker 1 is back. It leads t-0 again."),
+            ("fill-disk node=3", 1, "Warning: Broker 3: The disk is full. t-0 has replicas that are out of sync."),
+        ],
+    ];
+    let set_up = [
+        ("create-topic name=t assignment=1:2:3 config.min.insync.replicas=2", 1),
+        ("add-producer name=shop topic=t rate=2", 0),
+        ("add-consumer name=a group=g topics=t session-timeout=6s", 2),
+    ];
+    for story in stories {
+        let mut cluster = Cluster::run(3, &set_up);
+        for (action, seconds, expected) in story {
+            if !action.is_empty() {
+                cluster.0.input(Input::Act(action.parse().expect("an action"))).expect("a valid action");
+            }
+            cluster.0.advance(cluster.0.world().now() + Duration::from_secs(*seconds));
+            let screen = cluster.screen();
+            let caption = Caption::of(&screen, &cluster.0.watcher().events.iter().cloned().collect());
+            let countdown = caption.deadline.and_then(|deadline| deadline.text(screen.clock.now_micros));
+            let countdown = countdown.map(|text| format!(" ({text})")).unwrap_or_default();
+            assert_eq!(format!("{:?}: {}{countdown}", caption.tone, caption.text()), *expected, "after {action}");
+        }
+    }
+}
 
 #[test]
 fn the_sequence_diagram_tells_a_duplicate_from_an_idempotent_retry() {

@@ -33,7 +33,7 @@ pub use shore_engine::action::syntax::ParseActionError;
 pub use shore_engine::action::values::Value;
 pub use shore_engine::action::{
     ActionError, ClockAction, FaultAction, HttpEffect, HttpFilter, LinkAction, LinkEnd, NodeAction, RestartAction,
-    Rule, RuleEffect, Speed, Ticket, Times, divide_among_racks,
+    Rule, RuleEffect, SLOW_LINK, Speed, Ticket, Times, divide_among_racks,
 };
 pub use shore_engine::disk::{self, Disk, DiskFault, DiskModel};
 pub use shore_engine::event::{self, Event, EventId, EventKind};

@@ -8,10 +8,17 @@ const TOPIC: &str = "orders";
 /// Short, so that visitors see how a group notices a lost member.
 pub const SESSION_TIMEOUT: Duration = Duration::from_secs(6);
 
+/// Short, so that visitors see the commits.
+pub const COMMIT_INTERVAL: Duration = Duration::from_secs(3);
+
+/// The broker configs whose values in the page are shorter than Kafka's defaults.
+pub const SHORTENED_CONFIGS: [&str; 2] =
+    ["group.initial.rebalance.delay.ms", "leader.imbalance.check.interval.seconds"];
+
 /// A consumer that commits often and has a short session timeout, so that visitors can watch both.
 pub fn consumer(name: &str, group: &str, topic: &str) -> ConsumerSpec {
     ConsumerSpec {
-        auto_commit: Some(Duration::from_secs(3)),
+        auto_commit: Some(COMMIT_INTERVAL),
         session_timeout: SESSION_TIMEOUT,
         ..ConsumerSpec::new(name, group, topic)
     }

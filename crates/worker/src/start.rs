@@ -85,7 +85,7 @@ pub async fn open_shared(brokers: i32, script: &str) -> Result<Opened, String> {
         return Err("The link is invalid: its end is missing. Copy the whole link.".into());
     }
     let reason = match Example::find(script) {
-        Some(example) => format!("{}: {} Your projects are unchanged.", example.title(), example.suggestion()),
+        Some(example) => format!("This is the example {}. Your projects are unchanged.", example.title()),
         None => "This cluster was created from the setup in its URL. Your projects are unchanged.".to_owned(),
     };
     let initial_state =
@@ -95,8 +95,9 @@ pub async fn open_shared(brokers: i32, script: &str) -> Result<Opened, String> {
 
 /// How a cluster begins that runs this script now.
 pub fn new_initial_state(brokers: i32, script: &str) -> Result<InitialState, String> {
+    let set_up = SetUp { has_one_controller: script.contains(share::ONE_CONTROLLER), ..SetUp::empty(brokers) };
     let script = parse_script(script).map_err(|error| error.to_string())?;
-    Ok(InitialState { script, ..initial_state_of(&SetUp::empty(brokers)) })
+    Ok(InitialState { script, ..initial_state_of(&set_up) })
 }
 
 pub fn initial_state_of(set_up: &SetUp) -> InitialState {

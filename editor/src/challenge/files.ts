@@ -12,7 +12,7 @@ interface Events {
 
 export class ChallengeFiles {
   readonly systems: readonly SourceFile[];
-  readonly systemButton = element('button', { className: 'system' });
+  readonly systemButton = element('button', { className: 'option system' });
   readonly languageSwitch = element('div', { className: 'tabs', role: 'group', ariaLabel: 'Language' });
   readonly #on: Events;
   readonly #editors: Editor[];

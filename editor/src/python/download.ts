@@ -21,7 +21,7 @@ export function markAdaptersExplained(): void {
 
 /** Starts the download. If this page has no Python, the element says why, and offers `openJavaScript`. */
 export function pythonStatus(openJavaScript: () => void): HTMLElement {
-  const status = element('div', { className: 'python-status' });
+  const status = element('div', { className: 'python-status stack' });
   const reason = whyNoPython();
   if (reason) {
     const button = element('button', { className: 'button slim', onclick: openJavaScript }, 'Open it in JavaScript');

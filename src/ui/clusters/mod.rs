@@ -14,6 +14,7 @@ use yew::prelude::*;
 use super::context::Ui;
 use super::elements::slim_button;
 use super::record_text;
+use crate::ui::elements::tabindex;
 use crate::ui::url_query::show_cluster;
 
 /// More topics would push the offsets out of sight.
@@ -24,7 +25,7 @@ const MAX_TOPICS_WITH_RECORDS: usize = 2;
 /// The figures count the records of the whole run, so they are incomplete while a reload rebuilds the history.
 pub fn overview(ui: &Ui, clusters: &Clusters, is_rebuilding: bool) -> Html {
     html! {
-        <div class="clusters">
+        <div class="clusters stack">
             <div class="sites">
                 { site(ui, clusters, Side::First) }
                 { mirror_maker(ui, clusters) }
@@ -117,7 +118,8 @@ fn topic(ui: &Ui, clusters: &Clusters, side: Side, topic: &SiteTopic) -> Html {
     let lost = if clusters.is_lost(side) { uncopied } else { 0 };
     let is_crowded = clusters.sites.iter().any(|site| site.topics.len() > MAX_TOPICS_WITH_RECORDS);
     let shows_records = !is_crowded || ui.guide.is_limited;
-    let record = |record: &SiteRecord| {
+    // The older records can be out of sight, so only the newest one takes the focus.
+    let record = |(position, record): (usize, &SiteRecord)| {
         let state = match (record.awaits_copy, record.is_aborted) {
             (true, _) if clusters.is_lost(side) => "never-copied",
             (_, true) => "aborted",
@@ -130,13 +132,14 @@ fn topic(ui: &Ui, clusters: &Clusters, side: Side, topic: &SiteTopic) -> Html {
         let label = record.text.key.clone().or(record.text.value.clone());
         html! {
             <button class={classes!("lane-record", record_text::hue(&record.text), state)} {title}
-                onclick={on_select_record(ui, clusters, side, record.id)}>
+                tabindex={tabindex(position == 0)} onclick={on_select_record(ui, clusters, side, record.id)}>
                 <b>{ label }</b><span>{ offset }</span>
             </button>
         }
     };
     let lane = |(index, records): (usize, &Vec<SiteRecord>)| {
-        html! { <li><small>{ index }</small><div>{ for records.iter().rev().map(record) }</div></li> }
+        let newest_first = records.iter().rev().enumerate();
+        html! { <li><small>{ index }</small><div>{ for newest_first.map(record) }</div></li> }
     };
     let anchor = format!("site:{}/{}", clusters.site(side).name, topic.name);
     html! {

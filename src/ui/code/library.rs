@@ -67,7 +67,8 @@ pub fn library_select(chosen: Library) -> Html {
 pub fn library_list(chosen: Library) -> Html {
     let button = |library: Library| {
         html! {
-            <button type="button" aria-pressed={(library == chosen).to_string()} onclick={move |_| choose(library)}>
+            <button type="button" class="option" aria-pressed={(library == chosen).to_string()}
+                onclick={move |_| choose(library)}>
                 { library.label() }
             </button>
         }

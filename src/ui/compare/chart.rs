@@ -28,7 +28,8 @@ pub fn ResultChart(ChartProps { plot, runs }: &ChartProps) -> Html {
     let [width, height] = [width, height].map(|size| size.max(160.0) as f32);
     let hovered = use_state_eq(|| None::<(usize, usize)>);
     let svg = use_memo((plot.clone(), width, height), |(plot, width, height)| {
-        let markup = format!(r#"<svg width="{width}" height="{height}">{}</svg>"#, plot.to_svg(*width, *height));
+        let markup =
+            format!(r#"<svg class="plot" width="{width}" height="{height}">{}</svg>"#, plot.to_svg(*width, *height));
         Html::from_html_unchecked(markup.into())
     });
     let point_at = {

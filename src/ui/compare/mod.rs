@@ -36,7 +36,7 @@ pub fn CompareView(CompareProps { state }: &CompareProps) -> Html {
                 <Plan state={state.clone()} comparison={comparison.clone()} />
                 { results(&ui, state, comparison) }
             } else if let Some(error) = &state.error {
-                <p class="form-error" role="alert">{ format!("This comparison is invalid: {error}.") }</p>
+                <p class="form-error tinted tone-bad" role="alert">{ format!("This comparison is invalid: {error}.") }</p>
             }
         </section>
     }
@@ -136,7 +136,7 @@ pub fn run_banner(ui: &Ui, state: &CompareState, screen: &Screen) -> Html {
         ui.send(Msg::Compare(CompareMsg::SetOpenRun(None)));
     });
     html! {
-        <div class="banner run-banner">
+        <div class="banner run-banner row">
             <button class="button" onclick={back}>{ icon(icons::CHEVRON_LEFT) }{ "Back to the results" }</button>
             <p class="group">{ letter(variant) }<code>{ played.title(variant) }</code>{ format!("Run {number}") }</p>
             if let Some(end) = screen.tasks.replay_end_micros {

@@ -34,7 +34,7 @@ pub fn Plan(PlanProps { state, comparison }: &PlanProps) -> Html {
     let stage_label = if state.has_own_set_up { "Follow the stage" } else { "Edit on the stage" };
     let problem = costs.as_ref().err().filter(|_| errors.iter().all(Option::is_none));
     html! {
-        <section class="plan" aria-label="Scenario">
+        <section class="plan card" aria-label="Scenario">
             <div>
                 <h2>{ "Scenario" }</h2>
                 <header>
@@ -51,7 +51,7 @@ pub fn Plan(PlanProps { state, comparison }: &PlanProps) -> Html {
                 { steps(&ui, comparison) }
                 { add_button("Add a step", ui.on_open(Dialog::Step(StepChoice::New))) }
                 <header><h3>{ "Variants" }</h3><span class="small muted">{ "what differs" }</span></header>
-                <ol class="variants">
+                <ol class="variants stack">
                     { for errors.iter().enumerate().map(|(index, error)| variant(&ui, comparison, index, error)) }
                 </ol>
                 if comparison.variants.len() < LETTERS.len() { { add_button("Add a variant", add_variant) } }

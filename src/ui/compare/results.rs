@@ -29,15 +29,15 @@ pub fn results(ui: &Ui, state: &Rc<CompareState>, edited: &Rc<Comparison>) -> Ht
     let has_costs = cost_note.is_some();
     notes.extend(cost_note);
     html! {
-        <section class={classes!("compare-results", is_outdated.then_some("outdated"))} aria-label="Results">
+        <section class={classes!("compare-results", "card", is_outdated.then_some("outdated"))} aria-label="Results">
             <header>
                 <h2>{ "Results" }</h2>
                 <span class="muted" role="status">{ caption }</span>
                 { export_buttons(ui, state, played.filter(|_| state.attempt.is_none())) }
             </header>
-            if let Some(error) = &state.error { <p class="form-error" role="alert">{ sentence(error) }</p> }
+            if let Some(error) = &state.error { <p class="form-error tinted tone-bad" role="alert">{ sentence(error) }</p> }
             if state.is_from_other_version {
-                <p class="banner">{ "This link is from another version of kafka-shore, so the results can differ." }</p>
+                <p class="banner row">{ "This link is from another version of kafka-shore, so the results can differ." }</p>
             }
             if let Some(played) = played {
                 { table(ui, state, played) }

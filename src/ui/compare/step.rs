@@ -50,8 +50,8 @@ pub fn StepDialog(StepProps { comparison, choice }: &StepProps) -> Html {
     let own = Step::new(Duration::ZERO, &action).map_or("Choose a step".to_owned(), |step| step.describe());
     let (title, button) = match choice {
         StepChoice::New => ("Add a step", "Add"),
-        StepChoice::At(_) => ("Edit the step", "Save"),
-        StepChoice::End => ("The end of each run", "Save"),
+        StepChoice::At(_) => ("Edit the step", "Change"),
+        StepChoice::End => ("The end of each run", "Change"),
     };
     let error = changed.as_ref().err().filter(|_| !action.is_empty() || *choice == StepChoice::End);
     html! {
@@ -74,7 +74,7 @@ pub fn StepDialog(StepProps { comparison, choice }: &StepProps) -> Html {
                     <small>{ "Change its numbers and names, or write any other action." }</small>
                 </label>
             }
-            if let Some(error) = error { <p class="form-error" role="alert">{ error }</p> }
+            if let Some(error) = error { <p class="form-error tinted tone-bad" role="alert">{ error }</p> }
         </Frame>
     }
 }

@@ -4,74 +4,12 @@ use std::rc::Rc;
 
 use shore_base::Duration;
 use shore_sim::settings::Unit;
-use shore_sim::{Action, RestartAction, ZoneAction, divide_among_racks};
+use shore_sim::{Action, RestartAction, ZoneAction};
 use shore_view::message::Zone;
 use shore_view::text;
-use web_sys::HtmlInputElement;
 use yew::prelude::*;
 
 use super::frame::{Form, Frame, Input, OnSubmit};
-use crate::ui::elements::on_toggle;
-
-#[derive(PartialEq, Properties)]
-pub struct RacksProps {
-    pub brokers: Vec<i32>,
-    /// The rack of each broker that has one.
-    pub racks: Vec<Rc<str>>,
-    pub has_selector: bool,
-}
-
-#[component]
-pub fn AssignRacks(props: &RacksProps) -> Html {
-    let typed = use_state(|| {
-        let is_first = |(index, rack): &(usize, &Rc<str>)| !props.racks[..*index].contains(rack);
-        let current: Vec<&str> = props.racks.iter().enumerate().filter(is_first).map(|(_, rack)| &**rack).collect();
-        if current.is_empty() { ["a", "b", "c"][..props.brokers.len().min(3)].join(", ") } else { current.join(", ") }
-    });
-    // The selector changes nothing until a consumer names its rack, so new zones get it.
-    let has_selector = use_state_eq(|| props.has_selector || props.racks.is_empty());
-    let names: Vec<String> = typed.split(',').map(str::trim).filter(|name| !name.is_empty()).map(Into::into).collect();
-    let oninput = {
-        let typed = typed.setter();
-        Callback::from(move |event: InputEvent| typed.set(event.target_unchecked_into::<HtmlInputElement>().value()))
-    };
-    let divided = divide_among_racks(&props.brokers, &names);
-    let problem = divided.clone().err();
-    let divided = divided.unwrap_or_default();
-    let preview = divided.chunk_by(|one, next| one.1 == next.1).map(|rack| {
-        let brokers: Vec<i32> = rack.iter().map(|(id, _)| *id).collect();
-        let name = rack[0].1.as_ref().map_or("No zone".to_owned(), |name| format!("Zone {name}"));
-        let noun = if brokers.len() == 1 { "broker" } else { "brokers" };
-        html! { <li><b>{ name }</b>{ format!(": {noun} {}", text::list(&brokers)) }</li> }
-    });
-    let selector = Some(*has_selector && !names.is_empty());
-    let action = Action::RollingRestart(RestartAction::AssignRacks { racks: names, selector });
-    let onsubmit = OnSubmit::from(move |_| Some(action.clone().into()));
-    html! {
-        <Frame title="Assign zones" action="Assign" {onsubmit}>
-            <label class="field"><span>{ "Zone names" }</span>
-                <input type="text" autocomplete="off" maxlength="200" placeholder="no zones" value={(*typed).clone()}
-                    {oninput} />
-                <small>{ "Separate the names with commas." }</small>
-            </label>
-            <ul class="small">{ for preview }</ul>
-            if let Some(problem) = problem {
-                <p class="small muted">{ format!("No preview: {problem}.") }</p>
-            }
-            <label class="group small">
-                <input type="checkbox" checked={*has_selector} onchange={on_toggle(&has_selector)} />
-                { "Let consumers that set client.rack fetch from followers (replica.selector.class)" }
-            </label>
-            <p class="small muted">
-                { "The brokers restart one after the other to read their zone as broker.rack. Controllers and \
-                   numbered clients take turns among the zones, and other clients start in the first. Their panels \
-                   move them. " }
-                { "New topics spread their replicas over the zones. For existing topics, press Spread replicas \
-                   afterwards." }
-            </p>
-        </Frame>
-    }
-}
 
 #[derive(PartialEq, Properties)]
 pub struct LatencyProps {
@@ -93,7 +31,7 @@ pub fn ZoneLatency(props: &LatencyProps) -> Html {
         html! { <option value={index.to_string()} selected=false>{ format!("{from} and {to}") }</option> }
     };
     html! {
-        <Frame title="Latency between zones" action="Set" {onsubmit}>
+        <Frame title="Latency between zones" action="Change" {onsubmit}>
             <ul class="small">
                 { for pairs.iter().map(|(from, to, micros)| html! {
                     <li><b>{ format!("{from} and {to}") }</b>{ format!(": {}", text::duration(*micros)) }</li>
@@ -109,7 +47,9 @@ pub fn ZoneLatency(props: &LatencyProps) -> Html {
                 <Input label="One way (ms)" unit={Unit::Millis} name="latency" min="0" max="1000" step="any"
                     value="2" />
             </div>
-            <p class="small muted">{ "Within a zone, a message needs 1 ms. A round trip takes twice as long." }</p>
+            <p class="small muted">
+                { "A round trip takes twice as long. Cluster settings has the latency within a zone." }
+            </p>
         </Frame>
     }
 }

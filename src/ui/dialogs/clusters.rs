@@ -48,7 +48,7 @@ pub fn link(link: LinkState) -> Html {
     let millis = (link.latency.as_micros() as f64 / 1_000.0).to_string();
     let kilobytes = link.bandwidth.map(|bytes| (bytes as f64 / 1_000.0).to_string()).unwrap_or_default();
     html! {
-        <Frame title="The link between the clusters" action="Set" {onsubmit}>
+        <Frame title="The link between the clusters" action="Change" {onsubmit}>
             <div class="pair">
                 <Input label="Latency, one way (ms)" unit={Unit::Millis} name="latency" min="1" max="5000" step="any"
                     value={millis} />

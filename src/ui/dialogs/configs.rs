@@ -69,7 +69,7 @@ pub fn ConfigRows(props: &ConfigRowsProps) -> Html {
         }
     });
     html! {
-        <fieldset class="configs">
+        <fieldset class="configs stack">
             <legend>{ "Configs" }</legend>
             <>{ for (0..props.rows.len()).map(|index| config_row(props, configs, index)) }</>
             <button type="button" class="button slim" onclick={add}>{ "Add a config" }</button>

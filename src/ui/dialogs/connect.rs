@@ -99,7 +99,7 @@ pub fn EditConnector(props: &EditConnectorProps) -> Html {
     let ConnectorNode { name, trace, warning, config, .. } = &*props.connector;
     let delete = ui.on_open(Dialog::DeleteConnector(name.clone()));
     html! {
-        <Frame title={format!("Connector {name}")} action="Apply" wide=true onsubmit={on_put(Some(name.clone()))}>
+        <Frame title={format!("Connector {name}")} action="Change" wide=true onsubmit={on_put(Some(name.clone()))}>
             if let Some(trace) = trace { <pre class="task-trace">{ trace }</pre> }
             { config_field(connector_form::format(config)) }
             if let Some(warning) = warning { <p class="small">{ warning }</p> }

@@ -15,7 +15,7 @@ use crate::ui::site::Route;
 pub fn gallery(ui: &Ui, can_create: bool) -> Html {
     let card = |example: &Example| {
         html! {
-            <button type="button" class="example" onclick={on_open_example(ui, example.script, can_create)}>
+            <button type="button" class="example card" onclick={on_open_example(ui, example.script, can_create)}>
                 { Html::from_html_unchecked(example.picture.into()) }
                 <b>{ example.title() }</b>
                 <span>{ example.suggestion() }</span>
@@ -32,7 +32,7 @@ pub fn gallery(ui: &Ui, can_create: bool) -> Html {
             <p class="muted">{ consequence }</p>
             <div class="examples">
                 <>{ for EXAMPLES.iter().map(card) }</>
-                <button type="button" class="example empty" onclick={on_open_example(ui, EMPTY_CLUSTER, can_create)}>
+                <button type="button" class="example empty card" onclick={on_open_example(ui, EMPTY_CLUSTER, can_create)}>
                     { icon(icons::PLUS) }
                     <b>{ "Empty cluster" }</b>
                     <span>{ "Three brokers, no topics and no clients" }</span>

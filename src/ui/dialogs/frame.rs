@@ -61,6 +61,12 @@ struct LockedFields(&'static [&'static str]);
 pub struct Form(Element);
 
 impl Form {
+    /// The form in which an event has happened.
+    pub fn around(event: &Event) -> Self {
+        let field: Element = event.target_unchecked_into();
+        Self(field.closest("form").ok().flatten().unwrap_or(field))
+    }
+
     /// A time or a size is returned as a number in the unit of its field.
     pub fn text(&self, name: &str) -> String {
         self.control(name).map_or(String::new(), |control| {
@@ -181,12 +187,12 @@ pub fn Frame(props: &FrameProps) -> Html {
                     { props.children.clone() }
                 </ContextProvider<LockedFields>>
                 if let Some(command) = (*equivalent).clone() {
-                    <div class="commands">
+                    <div class="commands stack">
                         <span class="small muted">{ caption(&command) }</span><CommandButton {command} />
                     </div>
                 }
                 if let Some(error) = error {
-                    <p class="form-error" role="alert">{ error }</p>
+                    <p class="form-error tinted tone-bad" role="alert">{ error }</p>
                 } else if waits_for_clock {
                     <p class="small muted" role="status">
                         { "The request is sent, but the cluster is paused. It will respond when you press Play." }

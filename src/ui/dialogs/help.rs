@@ -4,8 +4,10 @@ use shore_page_model::state::Source;
 use yew::prelude::*;
 
 use super::frame::Frame;
+use crate::ui::caption::HEADLINE;
 use crate::ui::live::source;
-use crate::ui::panel::Legend;
+use crate::ui::panel::{FlowLegend, Legend};
+use crate::ui::preferences::Preference;
 
 #[component]
 pub fn Help() -> Html {
@@ -20,6 +22,7 @@ pub fn Help() -> Html {
         ("V", "Switch between Brokers and Flow"),
         ("N", "Open the Add menu"),
         ("C", "Show or hide the editor"),
+        ("F", "Present; Page Up and Page Down then go to events, or to the steps of a lesson"),
         ("P", "Pin the focused topic of the list"),
         ("+  -  0", "In Flow: zoom in, zoom out, or fit"),
         ("K", "Kill or start the focused broker"),
@@ -28,7 +31,7 @@ pub fn Help() -> Html {
         ("?", "Help"),
     ];
     if source() == Source::Broker {
-        let is_of_simulator = |key: &str| ["Space", ",  .", "U", "[  ]", "N", "C", "A  R  X"].contains(&key);
+        let is_of_simulator = |key: &str| ["Space", ",  .", "U", "[  ]", "N", "C", "F", "A  R  X"].contains(&key);
         return html! {
             <Frame title="Your running broker" wide=true>
                 <p>
@@ -39,16 +42,17 @@ pub fn Help() -> Html {
                     { "Everything that you do here is real: faults hit your clients, and nothing can be rewound. Learn \
                        opens the simulator, where you can try things safely." }
                 </p>
-                <Legend />
+                { legends_and_preferences() }
                 { key_list(keys.iter().filter(|(key, _)| !is_of_simulator(key))) }
             </Frame>
         };
     }
     html! {
-        <Frame title="A Kafka cluster in this tab" wide=true>
+        <Frame title={HEADLINE} wide=true>
             <p>
-                { "Kafka brokers run in this tab and store their data in this browser. Producers and consumers send \
-                   them real Kafka requests. The list at the bottom shows each request, down to its bytes." }
+                { "These brokers are our own, not those of Apache Kafka. They speak Kafka's protocol and store Kafka's \
+                   log format in this browser, and their responses are tested against Apache Kafka's. The tab Requests \
+                   shows each request, down to its bytes." }
             </p>
             <p>
                 { "Kill a broker to see how the others take over. With the default settings, no acknowledged record \
@@ -59,9 +63,20 @@ pub fn Help() -> Html {
                 { "Click a batch, request, client or partition for details. The cluster stops when you close this \
                    tab and continues when you open it again." }
             </p>
-            <Legend />
+            { legends_and_preferences() }
             { key_list(keys.iter()) }
         </Frame>
+    }
+}
+
+fn legends_and_preferences() -> Html {
+    html! {
+        <>
+            <Legend />
+            <details class="more-settings"><summary>{ "The marks in Flow" }</summary><FlowLegend /></details>
+            { Preference::SingleKeyShortcuts.checkbox() }
+            { Preference::ToastsExpire.checkbox() }
+        </>
     }
 }
 

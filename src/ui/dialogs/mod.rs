@@ -2,6 +2,7 @@
 
 mod brokers;
 mod clients;
+mod cluster_settings;
 mod clusters;
 mod configs;
 mod connect;
@@ -27,7 +28,7 @@ use shore_sim::{Action, AdminAction};
 use shore_view::message::Config;
 use yew::prelude::*;
 
-use self::brokers::{AssignRacks, ZoneLatency};
+use self::brokers::ZoneLatency;
 use self::clients::{
     AddConsumer, AddProcessor, AddProducer, ClientSettings, ExistingGroup, GroupSettings, locked_fields,
 };
@@ -81,12 +82,11 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
         app.screen.topics.iter().filter(|topic| !topic.internal).map(|topic| topic.name.clone()).collect();
     let writable = || app.screen.topics.iter().filter(|topic| !topic.internal).cloned().collect::<Vec<_>>();
     let is_paused = app.screen.clock.paused;
+    let has_kafka_timeouts = app.screen.timing.has_kafka_timeouts;
     let now = Duration::from_micros(app.screen.clock.now_micros);
     let find_group = |id: &Rc<str>| app.screen.groups.iter().find(|group| group.id == *id);
     match dialog {
-        Dialog::NewProducer | Dialog::NewConsumer(_) | Dialog::NewProcessor | Dialog::Send { .. }
-            if topics.is_empty() =>
-        {
+        Dialog::NewProducer | Dialog::NewConsumer | Dialog::NewProcessor | Dialog::Send { .. } if topics.is_empty() => {
             html! { <TopicNeeded title="No topics yet" text="Create a topic first." /> }
         }
         Dialog::NewProcessor if topics.len() == 1 => {
@@ -118,11 +118,11 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
         Dialog::Sql => html! { <connect::RunSql has_tables={!app.flow.node_names("table:").is_empty()} /> },
         Dialog::InsertRow(table) => connect::insert_row(table),
         Dialog::NewProducer => html! { <AddProducer {topics} {now} /> },
-        Dialog::NewConsumer(protocol) => {
+        Dialog::NewConsumer => {
             let groups: Vec<_> = app.screen.groups.iter().map(|group| ExistingGroup::of(group, app)).collect();
-            html! { <AddConsumer {topics} {groups} protocol={*protocol} /> }
+            html! { <AddConsumer {topics} {groups} {has_kafka_timeouts} /> }
         }
-        Dialog::NewProcessor => html! { <AddProcessor {topics} /> },
+        Dialog::NewProcessor => html! { <AddProcessor {topics} {has_kafka_timeouts} /> },
         Dialog::ClientSettings { name } => match app.screen.client(name) {
             Some(client) => html! { <ClientSettings locked={locked_fields(&client, app)} {client} {now} /> },
             None => Html::default(),
@@ -155,7 +155,7 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
             Some(live) => super::live::faults::dialog(ui, &app.screen, live),
             None => Html::default(),
         },
-        Dialog::AssignRacks => assign_racks(app),
+        Dialog::ClusterSettings => cluster_settings::dialog(&app.screen),
         Dialog::ZoneLatency => html! { <ZoneLatency zones={app.screen.zones.clone()} /> },
         Dialog::AddCluster => clusters::add_cluster(),
         Dialog::ClusterLink => app.screen.clusters.as_ref().map(|both| clusters::link(both.link)).unwrap_or_default(),
@@ -182,12 +182,6 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
 fn share_comparison(app: &App) -> Html {
     let comparison = app.compare.played.as_deref().or(app.compare.comparison.as_deref());
     comparison.map(share_dialog).unwrap_or_default()
-}
-
-fn assign_racks(app: &App) -> Html {
-    let brokers: Vec<_> = app.screen.brokers().map(|broker| broker.id).collect();
-    let racks: Vec<_> = app.screen.brokers().filter_map(|broker| broker.zone.clone()).collect();
-    html! { <AssignRacks {brokers} {racks} has_selector={app.screen.has_replica_selector} /> }
 }
 
 fn mirror_maker(app: &App) -> Html {

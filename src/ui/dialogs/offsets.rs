@@ -113,12 +113,12 @@ fn ResetOffsets(props: &ResetProps) -> Html {
             </div>
             { position_fields(&choice) }
             if let Some(Err(error)) = &targets {
-                <p class="form-error" role="alert">{ error }</p>
+                <p class="form-error tinted tone-bad" role="alert">{ error }</p>
             } else {
                 { preview(&partitions, &committed, &targets.and_then(Result::ok).unwrap_or_default()) }
             }
             if !group.members.is_empty() {
-                <p class="form-warning">
+                <p class="form-warning tinted tone-warning">
                     { format!("The group has {members}. A reset works only without members, so stop them first. ") }
                     { "A killed one stays a member until its session expires." }
                 </p>

@@ -86,7 +86,7 @@ pub fn NewUser() -> Html {
         Some(Action::add_user(&form.trimmed("name"), Password::new(&form.text("password"))).into())
     });
     html! {
-        <Frame title="Add a user" action="Save" {onsubmit}>
+        <Frame title="Add a user" action="Add" {onsubmit}>
             <div class="pair">
                 { text_field("name", "Name", name, None) }
                 { text_field("password", "Password", password.expose().to_owned(), None) }
@@ -118,7 +118,7 @@ pub fn NewQuota() -> Html {
         Some(Action::Security(action).into())
     });
     html! {
-        <Frame title="Add a quota" action="Save" {onsubmit}>
+        <Frame title="Add a quota" action="Add" {onsubmit}>
             <div class="pair">
                 { text_field("user", "User", user.unwrap_or_default(), Some("any")) }
                 { text_field("client", "Client id", client.unwrap_or_default(), Some("any")) }

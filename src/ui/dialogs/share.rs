@@ -40,7 +40,7 @@ pub fn ShareDialog(props: &ShareProps) -> Html {
                 { embed_code("HTML that embeds this lesson", &lesson) }
             }
             if let Some(Err(error)) = &details {
-                <p class="form-error" role="alert">{ error }</p>
+                <p class="form-error tinted tone-bad" role="alert">{ error }</p>
             }
             if let Some(Ok(Details::Share(share))) = &details {
                 if share.has_password {
@@ -54,12 +54,15 @@ pub fn ShareDialog(props: &ShareProps) -> Html {
                     Err(reason) => html! { <p>{ format!("This run cannot be replayed, because {reason}.") }</p> },
                 } }
                 <h3>{ "A new cluster like this one" }</h3>
-                <p>
-                    { "It has the same topics and replicas, simulated clients, configs, ACLs, quotas, node faults and \
-                       tables, the connectors of running workers, and the running Kafka Streams code. \
-                       It lacks clock drift, and the faults of clients and requests. " }
-                    { LEFT_OUT }
-                </p>
+                <details class="more-settings">
+                    <summary>{ "It has the same set-up, and no records" }</summary>
+                    <p>
+                        { "It has the same topics and replicas, simulated clients, configs, ACLs, quotas, node faults \
+                           and tables, the connectors of running workers, and the running Kafka Streams code. \
+                           It lacks clock drift, and the faults of clients and requests. " }
+                        { LEFT_OUT }
+                    </p>
+                </details>
                 { link("Link to a new cluster", &Route::shared(share.brokers, &share.script)) }
             }
         </Frame>
@@ -109,7 +112,7 @@ pub struct CopyFieldProps {
 #[component]
 pub fn CopyField(props: &CopyFieldProps) -> Html {
     html! {
-        <div class="link">
+        <div class="link group">
             <input type="text" readonly=true aria-label={props.label} value={props.text.clone()} />
             <CopyButton label={props.action} text={props.text.clone()} />
         </div>

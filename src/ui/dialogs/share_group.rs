@@ -32,7 +32,7 @@ pub fn ShareGroupConfigs(props: &ShareGroupProps) -> Html {
         Some(Action::Admin(AdminAction::ConfigureGroup { group: group.clone(), config, reset: Vec::new() }).into())
     });
     html! {
-        <Frame title={format!("Configs of {}", props.group)} action="Save" {onsubmit}>
+        <Frame title={format!("Configs of {}", props.group)} action="Change" {onsubmit}>
             <Input label="Lock duration (ms)" unit={Unit::Millis} name="lock" min="1" value={lock}
                 hint="share.record.lock.duration.ms: how long a member can hold a record (15 to 60 s)." />
             <Input label="Delivery limit" kind="number" name="limit" min="1" value={limit}

@@ -193,7 +193,7 @@ fn ConfigsForm(props: &ConfigsProps) -> Html {
         })
     };
     html! {
-        <Frame title={format!("Configs of {}", props.topic)} action="Save" wide=true {onsubmit}>
+        <Frame title={format!("Configs of {}", props.topic)} action="Change" wide=true {onsubmit}>
             if overrides.is_empty() {
                 <p class="small muted">{ "No overrides. The broker's defaults apply." }</p>
             }
@@ -273,7 +273,7 @@ pub fn Reassign(props: &ReassignProps) -> Html {
     };
     html! {
         <Frame title={format!("Reassign {}-{}", props.topic, props.partition)} action="Reassign" {onsubmit}>
-            <fieldset class="faults">
+            <fieldset class="faults stack card">
                 <legend>{ "Replicas" }</legend><>{ for props.brokers.iter().map(checkbox) }</>
             </fieldset>
             <label class="field"><span>{ "Preferred leader" }</span>

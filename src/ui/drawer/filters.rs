@@ -12,7 +12,7 @@ use yew::prelude::*;
 use super::HeadProps;
 use crate::ui::compare::report::{copy_markdown, metrics_report, save_picture};
 use crate::ui::context::Ui;
-use crate::ui::elements::{name_option, slim_button};
+use crate::ui::elements::{filter_field, name_option, slim_button};
 use crate::ui::icons::{self, icon};
 use crate::ui::live::source;
 
@@ -87,7 +87,7 @@ fn record_filters(ui: &Ui, props: &HeadProps) -> Html {
         <>
             { (!ui.guide.is_limited).then(|| topic_choice(ui, props)) }
             <div class="group choices">{ for OutcomeFilter::ALL.into_iter().filter(is_shown).map(outcome_chip) }</div>
-            { search(ui, filter, "Key or value", "Find a key or value") }
+            { search(ui, filter, "Filter records") }
             { freeze_chip(ui, filter) }
             if !ui.guide.is_limited && source().sends_records() {
                 { slim_button("Send a record", ui.on_open(Dialog::Send { topic: filter.topic.clone() })) }
@@ -105,7 +105,7 @@ fn event_filters(ui: &Ui, filter: &Filter) -> Html {
     html! {
         <>
             <div class="group choices">{ for EventCategory::ALL.map(category) }</div>
-            { search(ui, filter, "Find", "Find in events") }
+            { search(ui, filter, "Filter events") }
         </>
     }
 }
@@ -145,7 +145,7 @@ fn request_filters(ui: &Ui, filter: &Filter) -> Html {
             <>{ for RequestKind::ALL.map(kind_chip) }</>
             { chip(ui, "Empty fetches and heartbeats", None, filter.shows_routine, routine_toggled) }
             { chip(ui, "Between nodes", None, filter.shows_node_requests, nodes_toggled) }
-            { search(ui, filter, "Find", "Find in requests") }
+            { search(ui, filter, "Filter requests") }
             { freeze_chip(ui, filter) }
         </>
     }
@@ -167,14 +167,14 @@ fn chip(ui: &Ui, label: &str, swatch: Option<&str>, is_pressed: bool, changed: F
     }
 }
 
-fn search(ui: &Ui, filter: &Filter, placeholder: &'static str, label: &'static str) -> Html {
+fn search(ui: &Ui, filter: &Filter, label: &'static str) -> Html {
     let ui = ui.clone();
     let old = filter.clone();
     let oninput = Callback::from(move |event: InputEvent| {
         let text = event.target_unchecked_into::<HtmlInputElement>().value().into();
         ui.send(Msg::SetFilter(Filter { text, ..old.clone() }));
     });
-    html! { <input type="search" {placeholder} aria-label={label} value={filter.text.to_string()} {oninput} /> }
+    filter_field(label, &filter.text, oninput)
 }
 
 fn view_choice(ui: &Ui, props: &HeadProps) -> Html {

@@ -1,19 +1,17 @@
 //! The Metrics tab: charts of the whole run or of a time range, with one cursor through all of them.
 
-use std::fmt::Write;
 use std::rc::Rc;
 
+use shore_experiment::report::{Plot, STYLES};
 use shore_page_model::protocol::Command;
 use shore_page_model::state::RefreshKey;
-use shore_view::message::{Chart, Charts, Details, History, MetricsQuery, Query, Series};
+use shore_view::message::{Charts, Details, History, MetricsQuery, Query, Series};
 use web_sys::Element;
 use yew::prelude::*;
 
 use crate::ui::context::{use_query, use_ui};
 use crate::ui::live::clock::time_in_seconds;
 
-/// The colours and dashes of the lines repeat after this many.
-const STYLES: usize = 4;
 const TICKS: u64 = 4;
 
 const LESSON_LEAD_MICROS: u64 = 30_000_000;
@@ -117,28 +115,27 @@ struct ChartProps {
 #[component]
 fn ChartRow(props: &ChartProps) -> Html {
     let chart = &props.charts.charts[props.index];
-    let axis = chart.axis();
+    let drawing = use_memo((props.charts.clone(), props.index), |(charts, index)| {
+        let plot = Plot::of_metric(charts, &charts.charts[*index]);
+        let (svg, axis) = plot.to_strip();
+        (plot, Html::from_html_unchecked(svg.into()), axis)
+    });
+    let (plot, lines, [bottom, top]) = &*drawing;
     // A long run has longer points, which flatten a short peak.
     let peak_label = match props.charts.seconds_per_point {
         ..=1 => "peak".to_owned(),
         seconds => format!("{seconds} s peak"),
     };
-    let style = |index: usize| format!("series-{}", index % STYLES);
+    let style = |index: usize| format!("variant-{}", index % STYLES);
     let value = |series: &Series| series.points.get(props.point).copied().flatten();
-    let format = |value: Option<f32>| value.map_or("none".into(), |value| chart.format(value));
+    let format = |value: Option<f32>| value.map_or("none".into(), |value| chart.unit.format(value));
     html! {
         <section class="chart" data-anchor={format!("chart:{}", chart.name)} aria-label={chart.title.to_string()}>
             <div><h3>{ chart.title.clone() }</h3><p class="small muted">{ chart.subtitle.clone() }</p></div>
-            <div class="plot" aria-hidden="true">
-                <small class="top">{ chart.format(axis.1) }</small>
-                <small class="bottom">{ chart.format(axis.0) }</small>
-                <div>
-                    <svg viewBox={format!("0 0 {} 100", props.charts.point_count().max(1))} preserveAspectRatio="none">
-                        { for chart.series.iter().enumerate().map(|(index, series)| html! {
-                            <path class={style(index)} d={line(chart, axis, series)} />
-                        }) }
-                    </svg>
-                </div>
+            <div class="strip-plot" aria-hidden="true">
+                <small class="top">{ plot.format(*top) }</small>
+                <small class="bottom">{ plot.format(*bottom) }</small>
+                <div class="plot">{ lines.clone() }</div>
             </div>
             <ul class="chart-values">
                 { for chart.series.iter().enumerate().map(|(index, series)| html! {
@@ -150,18 +147,4 @@ fn ChartRow(props: &ChartProps) -> Html {
             </ul>
         </section>
     }
-}
-
-/// The SVG path of a step chart, with gaps where there are no samples.
-fn line(chart: &Chart, axis: (f32, f32), series: &Series) -> String {
-    let mut path = String::new();
-    let mut is_drawing = false;
-    for (index, point) in series.points.iter().enumerate() {
-        if let Some(value) = point {
-            let y = 100.0 - chart.height(axis, *value) * 100.0;
-            let _ = if is_drawing { write!(path, "V{y:.1}h1") } else { write!(path, "M{index} {y:.1}h1") };
-        }
-        is_drawing = point.is_some();
-    }
-    path
 }

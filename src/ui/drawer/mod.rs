@@ -204,7 +204,7 @@ fn DrawerHead(props: &HeadProps) -> Html {
     };
     let toggle = ui.on_send(if is_open { Msg::CloseDrawer } else { Msg::ShowTab(props.tab) });
     html! {
-        <div class="drawer-head">
+        <div class="drawer-head row">
             <div class="tabs" role="tablist" aria-label="Drawer" onkeydown={on_arrow}>
                 { for tabs.iter().map(|&(tab, label)| tab_button(&ui, props, tab, label)) }
             </div>
@@ -227,7 +227,7 @@ fn tab_button(ui: &Ui, props: &HeadProps, tab: Tab, label: &'static str) -> Html
             aria-controls={is_open.then_some("drawer-list")} data-anchor={format!("tab:{}", label.to_lowercase())}
             tabindex={tabindex(is_current)} onclick={ui.on_send(Msg::ShowTab(tab))}>
             { label }
-            if tab == Tab::Advice && props.findings > 0 { <span class="tab-count">{ props.findings }</span> }
+            if tab == Tab::Advice && props.findings > 0 { <span class="tag tone-warning">{ props.findings }</span> }
         </button>
     }
 }

@@ -54,7 +54,7 @@ pub fn SentList(props: &SentListProps) -> Html {
                         <th class="col-name wide">{ "Partition" }</th>
                         <th class="col-offset number wide">{ "Offset" }</th>
                         <th class="col-name">{ "Key" }</th>
-                        <th class="wide">{ "Value" }</th>
+                        <th class="medium">{ "Value" }</th>
                         <th class="col-outcome">{ "Outcome" }</th>
                         <th class="col-stored wide">{ "Stored on" }</th>
                     </tr>
@@ -94,11 +94,11 @@ fn SentRow(props: &RowProps) -> Html {
             <td class="wide">{ record.producer.clone() }</td>
             // A long name loses its start, because the number of the partition is at its end.
             <td class="mono wide">
-                <span class="real-name" title={record.partition_name()}><bdi>{ record.partition_name() }</bdi></span>
+                <span class="real-name truncate" title={record.partition_name()}><bdi>{ record.partition_name() }</bdi></span>
             </td>
             <td class="mono number wide">{ record.offset.map_or("none".into(), text::format_number) }</td>
             <td>{ record.content.as_ref().map(record_text::key) }</td>
-            <td class="wide">{ record.content.as_ref().map(record_text::value) }</td>
+            <td class="medium">{ record.content.as_ref().map(record_text::value) }</td>
             <td class={classes!(record.retry_reason.is_some().then_some("with-reason"))} title={outcome.clone()}>
                 <button class={tone.slug()}>{ outcome }</button>
             </td>

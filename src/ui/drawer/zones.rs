@@ -66,7 +66,7 @@ fn routes(zones: &[Rc<str>], rates: &ZoneRates) -> Html {
         html! { <tr><th scope="row">{ format!("From {from}") }</th><>{ for cells }</></tr> }
     };
     html! {
-        <table class="table routes">
+        <table class="table of-text routes">
             <thead><tr><td></td><>{ for zones.iter().map(head) }</></tr></thead>
             <tbody>{ for zones.iter().map(row) }</tbody>
         </table>

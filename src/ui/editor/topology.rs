@@ -94,7 +94,7 @@ pub fn TopologyPane(TopologyProps { state, is_paused }: &TopologyProps) -> Html 
                 { slim_button("Export", on_command(StreamsCommand::Export(source.clone()))) }
             </div>
             if let Some(error) = rejection.as_ref().or(application.and_then(Application::failure)) {
-                <p class="form-error" role="alert">{ error.text.clone() }</p>
+                <p class="form-error tinted tone-bad" role="alert">{ error.text.clone() }</p>
             }
             if let Some(Ok(text)) = &state.result { <pre>{ text.clone() }</pre> }
             if let Some(application) = application {

@@ -15,7 +15,7 @@ pub fn figure(screen: &Screen, id: &str) -> Html {
         return html! { <p class="muted">{ format!("The group {id} has no member with the consumer protocol.") }</p> };
     };
     html! {
-        <section class="assignment-figure" data-anchor={format!("group:{id}")} aria-label={format!("Group {id}")}>
+        <section class="assignment-figure stack" data-anchor={format!("group:{id}")} aria-label={format!("Group {id}")}>
             <header>
                 <p><b>{ id }</b>{ " " }<span class="muted">{ group.state.to_lowercase() }</span></p>
                 <p>
@@ -56,7 +56,7 @@ pub fn assignment_table(group: &Group) -> Html {
     };
     html! {
         <div class="assignment">
-            <table class="table members">
+            <table class="table of-text members">
                 <thead>
                     <tr>
                         { for ["Member", "Epoch", "Current", "Target"].map(|name| html! { <th>{ name }</th> }) }

@@ -18,7 +18,7 @@ pub fn figure(ui: &Ui, screen: &Screen) -> Html {
         Some(html! {
             <section data-anchor={format!("client:{name}")}>
                 <h2>{ "Writer schema of " }<button class="button slim" onclick={select}>{ name.clone() }</button></h2>
-                <pre>{ schema }</pre>
+                <pre class="code-block">{ schema }</pre>
                 <p class="muted">{ format!("{written} written") }</p>
             </section>
         })
@@ -31,11 +31,11 @@ pub fn figure(ui: &Ui, screen: &Screen) -> Html {
         Some(html! {
             <section data-anchor={format!("client:{name}")}>
                 <h2>{ "Reader schema of " }<button class="button slim" onclick={select}>{ name.clone() }</button></h2>
-                <pre>{ SchemaFormat::Avro.indent(spec.schema.as_ref()?) }</pre>
+                <pre class="code-block">{ SchemaFormat::Avro.indent(spec.schema.as_ref()?) }</pre>
                 if let Some(lag) = screen.lag(group) {
                     <p class="muted" title={lag.origin.explanation()}>{ "Lag " }{ text::format_number(lag.records) }</p>
                 }
-                if let Some(error) = &member.last_error { <p class="form-error">{ error.clone() }</p> }
+                if let Some(error) = &member.last_error { <p class="form-error tinted tone-bad">{ error.clone() }</p> }
             </section>
         })
     });

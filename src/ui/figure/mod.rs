@@ -33,7 +33,7 @@ pub fn figure(ui: &Ui, app: &App, figure: &Figure) -> Html {
         // The cards have the errors of the clients, and open their panels.
         Figure::Security(part) => {
             return html! {
-                <div class="security-figure">
+                <div class="security-figure stack">
                     { security(app, Some(*part)) }
                     { client_cards(&app.screen, &app.selection) }
                 </div>
@@ -52,8 +52,8 @@ pub fn figure(ui: &Ui, app: &App, figure: &Figure) -> Html {
     });
     html! {
         <>
-            <div class="figure-bar">{ for item_buttons(ui, app) }</div>
-            <div class="large-figure">{ drawing }<>{ for errors }</></div>
+            <div class="figure-bar row">{ for item_buttons(ui, app) }</div>
+            <div class="large-figure card">{ drawing }<>{ for errors }</></div>
         </>
     }
 }

@@ -27,7 +27,7 @@ pub fn timelines(screen: &Screen, guide: &Guide) -> Html {
             <p class="time-axis" aria-hidden="true">
                 { for (0..seconds).step_by(seconds.div_ceil(6) as usize).map(tick) }
             </p>
-            <p class="figure-key">
+            <p class="figure-key row">
                 <span><i class="unread"></i>{ "Read by nobody" }</span>
                 <span>{ "At 0 s, the group begins its rebalance" }</span>
             </p>

@@ -27,7 +27,7 @@ pub fn Segments(props: &Props) -> Html {
     let retention = all.retention_millis.map_or("no retention time".to_owned(), |ms| format!("retention.ms={ms}"));
     html! {
         <>
-            <p class="figure-title">
+            <p class="figure-title row">
                 <b>{ format!("The files of {}-0", props.topic) }</b>
                 <code>{ retention }</code><code>{ format!("segment.ms={}", all.roll_millis) }</code>
             </p>
@@ -43,7 +43,7 @@ pub fn Segments(props: &Props) -> Html {
                 }
                 <>{ for (1..all.files.len()).map(|index| file(all, index, per_mark)) }</>
             </ol>
-            <p class="figure-key record-marks">
+            <p class="figure-key record-marks row">
                 <span><i class="old"></i>{ "Older than the retention time" }</span>
                 <span><i></i>{ "Younger" }</span>
                 <span>{ format!("One mark is {}", text::count(per_mark, "record")) }</span>
@@ -72,7 +72,7 @@ fn file(all: &SegmentFiles, index: usize, per_mark: u64) -> Html {
             { offsets(base_offset, end_offset) }
             <p data-anchor={is_active.then_some("figure:active")}><b>{ state }</b>{ " " }<small>{ outlook }</small></p>
             <small>{ newest }</small>
-            <div class="record-marks" role="img" aria-label={label}>
+            <div class="record-marks row" role="img" aria-label={label}>
                 { for (0..records.div_ceil(per_mark)).map(mark) }
             </div>
         </li>

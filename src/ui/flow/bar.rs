@@ -13,7 +13,7 @@ const HINT: &str = "Each lane is a partition, newest on the right. Click a recor
 pub fn bar(ui: &Ui, state: &FlowState, flow: &Flow, zoom_buttons: Html) -> Html {
     let application = flow.focus.application().and_then(|id| state.application(id));
     html! {
-        <div class="flow-bar">
+        <div class="flow-bar row">
             { zoom_buttons }
             if let Some(application) = application {
                 { focus_switch(ui, application, &flow.focus) }

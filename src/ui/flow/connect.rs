@@ -21,17 +21,17 @@ pub fn workers(ui: &Ui, workers: &[ConnectWorker]) -> Html {
     let worker = |ConnectWorker { name, health, status }: &ConnectWorker| {
         let act = |action| ui.on_command(Action::Client(name.to_string(), action));
         html! {
-            <div class="instance" role="group" aria-label={name.clone()} data-anchor={format!("client:{name}")}>
+            <div class="instance group" role="group" aria-label={name.clone()} data-anchor={format!("client:{name}")}>
                 { health_dot(*health) }
                 <p><b>{ name.clone() }</b>{ " " }<small>{ status }</small></p>
                 { slim_button("Remove", act(ClientAction::Stop)) }
-                { slim_button("Crash", act(ClientAction::Vanish)) }
+                { slim_button("Kill", act(ClientAction::Vanish)) }
             </div>
         }
     };
     let open_sql = ui.on_open(Dialog::Sql);
     html! {
-        <div class="workers" role="group" aria-label="Kafka Connect">
+        <div class="workers row" role="group" aria-label="Kafka Connect">
             <small>{ if workers.is_empty() { "Kafka Connect has no worker" } else { "Kafka Connect" } }</small>
             { for workers.iter().map(worker) }
             { slim_button("Add worker", ui.on_command(Action::add(shore_connect::Settings::default()))) }
@@ -60,7 +60,7 @@ pub fn connector(ui: &Ui, id: &Rc<str>, connector: &Rc<ConnectorNode>, attached:
                     </button>
                     <small>{ if connector.is_source { "Source" } else { "Sink" } }</small>
                 </header>
-                if let Some(problem) = &connector.problem { <p class="failure" title={problem.clone()}>{ problem }</p> }
+                if let Some(problem) = &connector.problem { <p class="failure clamped" title={problem.clone()}>{ problem }</p> }
                 if let Some(warning) = &connector.warning {
                     <p class="ignored" title={warning.clone()}>{ "Some configs have no effect" }</p>
                 }

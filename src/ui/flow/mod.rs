@@ -82,7 +82,7 @@ pub fn FlowView(props: &FlowViewProps) -> Html {
 
 /// Whether the Sandbox begins with this view.
 pub fn is_preferred() -> bool {
-    browser::load(VIEW_KEY).map_or_else(browser::is_narrow, |view| view == "flow")
+    browser::load(VIEW_KEY).is_some_and(|view| view == "flow")
 }
 
 /// Keeps [`App::flow`] up to date while the Flow view or the editor needs it.

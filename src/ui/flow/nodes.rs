@@ -48,7 +48,7 @@ pub fn failure(ui: &Ui, application: &Application) -> Html {
     let show_code = ui.on_send(Msg::Flow(FlowMsg::ShowCode(application.id.clone(), None)));
     html! {
         if let Some(failure) = application.failure() {
-            <p class="failure">{ failure.text.clone() }</p>
+            <p class="failure clamped">{ failure.text.clone() }</p>
             <p>{ slim_button("Show the whole error", show_code) }</p>
         }
     }
@@ -88,7 +88,7 @@ fn client(ui: &Ui, id: &Rc<str>, client: &ClientNode, selection: Selection) -> H
                 <small>{ client.kind.clone() }</small>
             </header>
             <p>{ &client.summary }</p>
-            if let Some(error) = &client.error { <p class="failure" title={error.clone()}>{ error.clone() }</p> }
+            if let Some(error) = &client.error { <p class="failure clamped" title={error.clone()}>{ error.clone() }</p> }
         </div>
     }
 }
@@ -144,7 +144,7 @@ fn operator(ui: &Ui, state: &FlowState, id: &Rc<str>, node: &OperatorNode) -> Op
     );
     Some(html! {
         <div {class}>
-            <button class="operator" data-anchor={id.clone()} aria-pressed={is_selected.to_string()}
+            <button class="operator card" data-anchor={id.clone()} aria-pressed={is_selected.to_string()}
                 title={operator.code.clone()} {onclick}>
                 <b>{ &operator.method }</b>
                 if !operator.code.is_empty() { <code>{ &operator.code }</code> }
@@ -153,7 +153,7 @@ fn operator(ui: &Ui, state: &FlowState, id: &Rc<str>, node: &OperatorNode) -> Op
                     <small class="dropped">{ format!("{} dropped", operator.dropped) }</small>
                 }
             </button>
-            if !node.stores.is_empty() { <div class="stores">{ for node.stores.iter().map(store) }</div> }
+            if !node.stores.is_empty() { <div class="stores stack">{ for node.stores.iter().map(store) }</div> }
         </div>
     })
 }
@@ -181,7 +181,7 @@ fn store(ui: &Ui, state: &FlowState, store: &StoreRows) -> Html {
             <header>
                 <b title={store.name.clone()}>{ &store.name }</b>
                 <small>{ format!("State store, {}", text::count(store.size, "row")) }</small>
-                <input type="search" placeholder="Find key" aria-label={format!("Find a key in {}", store.name)}
+                <input type="search" placeholder="Filter" aria-label={format!("Filter {}", store.name)}
                     value={search.to_string()} {oninput} />
             </header>
             <div>{ for store.partitions.iter().map(partition) }</div>

@@ -56,11 +56,11 @@ pub fn instance(ui: &Ui, application: &Application, instance: &StreamsInstance) 
         Health::Down => vec![("Start", start)],
         Health::Failed => vec![("Remove", act(ClientAction::Stop)), ("Start", start)],
         Health::Idle | Health::Running | Health::Busy => {
-            vec![("Remove", act(ClientAction::Stop)), ("Crash", act(ClientAction::Vanish))]
+            vec![("Remove", act(ClientAction::Stop)), ("Kill", act(ClientAction::Vanish))]
         }
     };
     html! {
-        <div class="instance" role="group" aria-label={name.clone()}>
+        <div class="instance group" role="group" aria-label={name.clone()}>
             { health_dot(instance.health) }
             <p><b>{ name.clone() }</b>{ " " }<small>{ &instance.status }</small></p>
             { for buttons.into_iter().map(|(label, onclick)| slim_button(label, onclick)) }

@@ -70,7 +70,7 @@ pub fn use_arrangement(viewport: &NodeRef, board: &NodeRef, flow: &Flow) -> (Arr
         }
     };
     let buttons = html! {
-        <div class="zoom" role="group" aria-label="Zoom">
+        <div class="zoom card" role="group" aria-label="Zoom">
             { zoom_button("Zoom out", "-", icons::MINUS, current.level.saturating_sub(1)) }
             <button class="button plain slim" aria-keyshortcuts="0" aria-pressed={chosen.is_none().to_string()}
                 onclick={choose(None)}>

@@ -66,7 +66,7 @@ pub fn LessonColumn(props: &ColumnProps) -> Html {
     let (Some(lesson), Some(index)) = (app.lesson.clone(), app.page_index()) else {
         return html! {
             <section class="lesson" aria-label="Lesson">
-                <p class="lesson-body muted">{ "Starting the cluster" }</p>
+                <p class="lesson-body muted stack">{ "Starting the cluster" }</p>
             </section>
         };
     };
@@ -135,7 +135,7 @@ fn Column(props: &Props) -> Html {
     html! {
         <section {class} aria-label="Lesson">
             { header(&ui, props, course.as_deref(), &is_folded, heading) }
-            <div key={index} class="lesson-body" tabindex="0" role="group" aria-label="Text">
+            <div key={index} class="lesson-body stack" tabindex="0" role="group" aria-label="Text">
                 { earlier.map(|(prediction, chosen)| prediction_result(prediction, chosen)) }
                 if index < *furthest.borrow() {
                     <p class="hint muted">
@@ -221,7 +221,7 @@ pub(super) fn sheet_toggle(is_folded: &UseStateHandle<bool>) -> Html {
 }
 
 pub(super) fn success_note(text: String) -> Html {
-    html! { <p class="success">{ icon(icons::CHECK) }{ text }</p> }
+    html! { <p class="success tinted tone-safe group">{ icon(icons::CHECK) }{ text }</p> }
 }
 
 /// A callback that changes the learner's notes.
@@ -249,7 +249,7 @@ fn prediction_form(ui: &Ui, props: &Props, step: &StepText) -> Html {
     };
     let is_revealed = !props.awaits_prediction && props.progress.report.step > index;
     html! {
-        <fieldset class="prediction" disabled={is_revealed}>
+        <fieldset class="prediction stack" disabled={is_revealed}>
             <legend><small>{ "Predict" }</small>{ " " }{ inline(&prediction.question) }</legend>
             <>{ for prediction.answers.iter().enumerate().map(answer) }</>
         </fieldset>
@@ -261,7 +261,7 @@ fn prediction_result(prediction: &Choice, chosen: Option<usize>) -> Html {
     let wrong_answer = chosen.filter(|_| !is_correct).and_then(|chosen| prediction.answers.get(chosen));
     let introduction = if is_correct { "As you predicted: " } else { "Result: " };
     html! {
-        <div class="prediction result">
+        <div class="prediction result stack">
             <p class="small muted">{ inline(&prediction.question) }</p>
             if let Some(answer) = wrong_answer {
                 <p><small>{ "You predicted: " }</small>{ inline(answer) }</p>
@@ -279,7 +279,7 @@ fn tasks(ui: &Ui, props: &Props, step: &StepText) -> Html {
     let status = format!("{done} of {} done", step.tasks.len());
     let solving = if props.progress.is_solving { ", showing the solution" } else { "" };
     html! {
-        <div class="tasks" tabindex="0" role="group" aria-label="Tasks">
+        <div class="tasks stack" tabindex="0" role="group" aria-label="Tasks">
             <h3>{ "Tasks " }<small role="status">{ status }{ solving }</small></h3>
             <ol>
                 { for step.tasks.iter().enumerate().map(|(number, task)| html! {
@@ -300,7 +300,7 @@ fn tasks(ui: &Ui, props: &Props, step: &StepText) -> Html {
                 }) }
             </ol>
             if let Some(reason) = report.failure.as_ref().filter(|_| has_open_tasks) {
-                <div class="verdict tone-warning" role="alert">
+                <div class="verdict tone-warning tinted" role="alert">
                     <p><b>{ "This task can no longer be done. " }</b>{ inline(reason) }</p>
                     <button class="button" onclick={ui.on_command(Command::ResetStep)}>
                         { "Rewind to the start of this step" }
@@ -319,7 +319,7 @@ fn buttons(ui: &Ui, props: &Props, course: Option<&Course>) -> Html {
     let notes = &props.notes;
     let turn_to = |page: usize| on_note(ui, notes, move |notes| notes.page = page);
     let turn_back = turn_to(index.saturating_sub(1));
-    let back = html! { <button class="button" disabled={index == 0} onclick={turn_back}>{ "Back" }</button> };
+    let back = html! { <button class="button back" disabled={index == 0} onclick={turn_back}>{ "Back" }</button> };
     let Some(step) = props.lesson.steps.get(index) else {
         return html! {
             <>
@@ -342,8 +342,10 @@ fn buttons(ui: &Ui, props: &Props, course: Option<&Course>) -> Html {
                 // The question may be below the visible part of the text.
                 <button class="button plain" onclick={|_| focus_prediction()}>{ "Predict first" }</button>
             } else if !is_done {
-                <button class="button plain" disabled={!has_hint} onclick={show_hint}>{ "Hint" }</button>
-                <button class="button plain" title="Rewinds this step, and plays its solution" onclick={solve}>
+                // A disabled button would lose the focus.
+                <button class="button plain" aria-disabled={(!has_hint).to_string()}
+                    onclick={has_hint.then_some(show_hint)}>{ "Hint" }</button>
+                <button class="button plain show-me" title="Rewinds this step, and plays its solution" onclick={solve}>
                     { "Show me" }
                 </button>
                 <button class="button plain" title="Rewinds to the start of this step" onclick={reset}>

@@ -96,7 +96,7 @@ pub fn Editor(props: &EditorProps) -> Html {
                     </p>
                 </div>
             </header>
-            <div class="editor-tools">
+            <div class="editor-tools stack">
                 <div class="group">
                     <button class="button primary" onclick={run_check}>{ "Check" }</button>
                     <label class="button">
@@ -141,7 +141,7 @@ fn check_result(check: &Check, route: &Route) -> Html {
         Check::Testing(_) => html! { <p class="muted" role="status">{ "Testing its solution" }</p> },
         Check::Passed => html! { <CopyField label="Link to your lesson" action="Copy link" text={route.url()} /> },
         Check::Failed(reason) => html! {
-            <p class="form-error" role="alert">{ "There is a mistake: " }{ reason.text.clone() }</p>
+            <p class="form-error tinted tone-bad" role="alert">{ "There is a mistake: " }{ reason.text.clone() }</p>
         },
     }
 }

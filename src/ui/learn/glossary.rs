@@ -82,7 +82,7 @@ pub fn TermButton(props: &TermProps) -> Html {
                 {onclick}>
                 { props.label.clone() }
             </button>
-            <span class="definition" popover="auto" id={id.to_string()} role="note"
+            <span class="definition floating stack" popover="auto" id={id.to_string()} role="note"
                 style={format!("position-anchor:--{id}")}>
                 { content }
             </span>

@@ -89,7 +89,7 @@ pub fn IncidentColumn(props: &Props) -> Html {
                 <h2>{ &text.header.title }</h2>
                 <p class="question muted">{ &text.header.question }</p>
             </header>
-            <div key={phase as usize} class="lesson-body" tabindex="0" role="group" aria-label="Text">
+            <div key={phase as usize} class="lesson-body stack" tabindex="0" role="group" aria-label="Text">
                 { body }
                 <div aria-live="polite">
                     { for shown_hints.iter().map(|hint| html! { <p class="hint">{ inline(hint) }</p> }) }
@@ -104,7 +104,9 @@ fn alerts(report: &IncidentReport) -> Html {
     let item = |alert: &Alert| {
         let since = text::clock_in_seconds(alert.firing_since_micros?);
         Some(html! {
-            <li><b>{ inline(&alert.label) }</b><span>{ &alert.status }</span><span>{ "since " }{ since }</span></li>
+            <li class="tinted tone-warning row">
+                <b>{ inline(&alert.label) }</b><span>{ &alert.status }</span><span>{ "since " }{ since }</span>
+            </li>
         })
     };
     let items: Vec<Html> = report.alerts.iter().filter_map(item).collect();
@@ -140,7 +142,7 @@ fn causes(props: &Props, choice: &UseStateHandle<Option<usize>>) -> Html {
     html! {
         <>
             <div class="prose"><Markdown text={text.situation.clone()} /></div>
-            <fieldset class="prediction">
+            <fieldset class="prediction stack">
                 <legend>{ "What is the cause?" }</legend>
                 <>{ for text.causes.iter().enumerate().map(cause) }</>
             </fieldset>
@@ -186,8 +188,8 @@ fn post_mortem(ui: &Ui, state: &IncidentState, course: Option<&Course>) -> Html 
             <h3>{ "Post-mortem" }</h3>
             <table class="table costs"><tbody>{ for impacts }</tbody></table>
             <p class="small muted">{ "These figures were sampled once per second." }</p>
-            <div class="run-report"><ol>{ for report.steps.iter().map(|it| step(ui, it, true)) }</ol></div>
-            <section class="production">
+            <div class="run-report stack"><ol>{ for report.steps.iter().map(|it| step(ui, it, true)) }</ol></div>
+            <section class="production stack">
                 <h3>{ "In production" }</h3>
                 <div class="prose"><Markdown text={text.advice.clone()} /></div>
                 if let Some(lesson) = course.and_then(|course| course.lesson(&text.lesson)) {

@@ -49,12 +49,12 @@ pub fn Index(props: &IndexProps) -> Html {
                 <Link to={Route::Glossary} classes="more">{ "Glossary" }</Link>
             </header>
             if search.trim().is_empty() {
-                <div class="up-next">{ path::card(course, &finished) }{ practice::card(course) }</div>
+                <div class="up-next row">{ path::card(course, &finished) }{ practice::card(course) }</div>
                 <>{ for parts.map(|chapters| part(chapters, &finished)) }</>
                 <div class="group progress small muted">
                     <p>{ Tally::of(course.lessons(), &finished).text() }{ " lessons done, saved in this browser" }</p>
                     <span role="status">{ *import_status }</span>
-                    <button class="button plain slim" onclick={|_| export_progress()}>{ "Save to a file" }</button>
+                    <button class="button plain slim" onclick={|_| export_progress()}>{ "Save as a file" }</button>
                     <label class="button plain slim">
                         { "Load from a file" }<input class="sr-only" type="file" accept=".txt" onchange={load} />
                     </label>

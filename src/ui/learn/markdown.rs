@@ -90,7 +90,7 @@ impl Renderer {
             Tag::Paragraph | Tag::HtmlBlock => html! { <p>{ children }</p> },
             Tag::Heading { .. } => html! { <h3>{ children }</h3> },
             Tag::BlockQuote(_) => html! { <blockquote>{ children }</blockquote> },
-            _ if is_shell(tag) => html! { <div class="commands">{ children }</div> },
+            _ if is_shell(tag) => html! { <div class="commands stack">{ children }</div> },
             Tag::CodeBlock(_) => html! { <pre><code>{ children }</code></pre> },
             Tag::List(None) => html! { <ul>{ children }</ul> },
             Tag::List(Some(start)) => html! { <ol start={start.to_string()}>{ children }</ol> },

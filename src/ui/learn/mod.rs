@@ -66,14 +66,14 @@ pub fn Learn(LearnProps { route, view }: &LearnProps) -> Html {
     });
     let content = match (course, route) {
         (None, _) => html! { <p class="muted" role="status">{ "Loading the lessons" }</p> },
-        (Some(Err(reason)), _) => html! { <p class="form-error" role="alert">{ reason }</p> },
+        (Some(Err(reason)), _) => html! { <p class="form-error tinted tone-bad" role="alert">{ reason }</p> },
         (Some(Ok(course)), Route::Lesson { name }) => match lesson_text(&course, name) {
             Some(file) => {
                 return html! { <LessonPage key={&**name} name={name.clone()} {file} {course} view={view.clone()} /> };
             }
             None => html! {
                 <>
-                    <p class="form-error" role="alert">
+                    <p class="form-error tinted tone-bad" role="alert">
                         { format!("There is no lesson \"{name}\". Choose one below.") }
                     </p>
                     <index::Index {course} />
@@ -90,7 +90,12 @@ pub fn Learn(LearnProps { route, view }: &LearnProps) -> Html {
         (Some(Ok(course)), Route::Write) => html! { <editor::Editor {course} /> },
         (Some(Ok(course)), _) => html! { <index::Index {course} /> },
     };
-    html! { <><Bar><div class="group push"><ThemeButton /></div></Bar><main class="learn">{ content }</main></> }
+    html! {
+        <>
+            <Bar><div class="group push"><ThemeButton /></div></Bar>
+            <main class="learn" tabindex="-1">{ content }</main>
+        </>
+    }
 }
 
 fn lesson_text(course: &Course, name: &str) -> Option<Rc<str>> {

@@ -30,13 +30,13 @@ pub fn InProduction(Props { lesson }: &Props) -> Html {
         _ => kafka_row(config),
     });
     html! {
-        <section class="production">
+        <section class="production stack">
             <header>
                 <h3>{ "In production" }</h3>
                 if depends_on_library { { library_select(library) } }
             </header>
             if let Some((_, advice)) = own_advice {
-                <p class="prose library-advice"><b>{ library.name() }{ ": " }</b>{ inline(advice) }</p>
+                <p class="prose library-advice tinted"><b>{ library.name() }{ ": " }</b>{ inline(advice) }</p>
             }
             <div class="prose"><Markdown text={advice.to_owned()} /></div>
             if !lesson.configs.is_empty() {

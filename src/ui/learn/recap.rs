@@ -44,7 +44,7 @@ pub fn Recap(Props { course }: &Props) -> Html {
             <header>{ progress(course) }<h2>{ TITLE }</h2></header>
             { checklist(course) }
             { programs_card(course, &programs, library, &shown) }
-            <div class="next-steps">
+            <div class="next-steps stack">
                 { practice_card(course) }
                 { choice_card(course, library) }
                 { sandbox_card(course, &programs, library) }
@@ -63,7 +63,7 @@ fn progress(course: &Course) -> Html {
     }
     let lessons = done.iter().filter(|entry| entry.kind == Kind::Lesson).count();
     let summary = format!("{} and {} done", text::count(lessons, "lesson"), text::count(total - lessons, "challenge"));
-    html! { <p class="all-done">{ icon(icons::CHECK) }{ summary }</p> }
+    html! { <p class="all-done group">{ icon(icons::CHECK) }{ summary }</p> }
 }
 
 fn checklist(course: &Course) -> Html {
@@ -128,7 +128,7 @@ fn programs_card(
     html! {
         <section class="card safe-programs" aria-label={PROJECT_NAME}>
             <header><h3>{ PROJECT_NAME }</h3>{ library_select(library) }</header>
-            <div class="file-tabs">
+            <div class="file-tabs row">
                 <div role="group" aria-label="Files">{ for programs.iter().enumerate().map(tab) }</div>
                 <CopyButton label="Copy" text={program.source()} />
                 <button class="button" onclick={download}>{ icon(icons::IMPORT) }{ "Download both files" }</button>

@@ -72,10 +72,10 @@ pub fn question(index: usize, card: &Card, question: &Question, chosen: &UseStat
             chosen.set(all);
         });
         // With radio buttons, the arrow keys would choose each answer on the way.
-        html! { <button class="answer" aria-pressed={is_chosen.to_string()} {onclick}>{ inline(text) }</button> }
+        html! { <button class="answer card" aria-pressed={is_chosen.to_string()} {onclick}>{ inline(text) }</button> }
     };
     html! {
-        <fieldset class="prediction">
+        <fieldset class="prediction stack">
             <legend>{ inline(&question.choice.question) }</legend>
             <>{ for question.choice.answers.iter().enumerate().map(answer) }</>
             <div role="status">
@@ -91,5 +91,5 @@ fn verdict(question: &Question, answer: usize) -> Html {
     let is_correct = answer == question.choice.correct;
     let (tone, verdict) = if is_correct { ("tone-safe", "Correct. ") } else { ("tone-warning", "Not correct. ") };
     let explanation = question.explanations.get(answer).map(|text| inline(text));
-    html! { <p class={classes!("verdict", tone)}><b>{ verdict }</b>{ explanation }</p> }
+    html! { <p class={classes!("verdict", "tinted", tone)}><b>{ verdict }</b>{ explanation }</p> }
 }

@@ -77,7 +77,7 @@ fn row(ui: &Ui, finding: &Finding) -> Html {
             </div>
             <div>
                 <p>{ finding.evidence.clone() }</p>
-                <p class="links">
+                <p class="links row">
                     { record_link(ui, finding) }
                     if let Some((group, record)) = finding.group.clone().zip(finding.record.as_ref()) {
                         <button class="inline-link"

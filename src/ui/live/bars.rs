@@ -44,7 +44,7 @@ pub fn actions(ui: &Ui, app: &App, live: &LiveStatus) -> Html {
                     { "Counting records" }
                 </span>
             }
-            <button class={classes!("button", (!live.rules.is_empty()).then_some("has-faults"))}
+            <button class={classes!("button", (!live.rules.is_empty()).then_some("set"))}
                 onclick={ui.on_open(Dialog::NewFault)}>{ faults }</button>
             <button class="button" onclick={ui.on_open(Dialog::NewTopic)}>{ "New topic" }</button>
             <button class="button" onclick={ui.on_open(Dialog::Send { topic: None })}>{ "Send a record" }</button>
@@ -70,7 +70,7 @@ pub fn time_bar(ui: &Ui, app: &App) -> Html {
     let rate = history.throughput.last().copied().unwrap_or(0);
     let freeze = if app.is_frozen { "Continue the display" } else { "Freeze the display" };
     html! {
-        <section class="time live-time" aria-label="Time">
+        <section class="time live-time group" aria-label="Time">
             <b class="period">{ format!("Since {}", time_in_seconds(begin)) }</b>
             <div class="scrubber">
                 <div class="rail" onclick={show_time}></div>

@@ -32,7 +32,7 @@ pub fn card_lines(client: &LiveClient, access: &ClientAccess) -> Html {
 pub fn findings_button(ui: &Ui, findings: u32) -> Html {
     html! {
         if findings > 0 {
-            <button class="tag warning above finding-count" title="Show the advice"
+            <button class="tag tone-warning above finding-count" title="Show the advice"
                 onclick={ui.on_send(Msg::ShowTab(Tab::Advice))}>
                 { icon(icons::WARNING) }{ text::count(findings, "finding") }
             </button>
@@ -52,7 +52,7 @@ pub fn panel(ui: &Ui, client: &LiveClient, details: Html, unseen: &'static str) 
             <section><h3>{ "Seen in its requests" }</h3>{ facts("facts", &client.behaviour) }</section>
             { details }
             <p class="small muted">{ unseen }</p>
-            <div class="actions">
+            <div class="actions row">
                 <button class="button" onclick={ui.on_send(Msg::ShowEvidence(title.into(), evidence))}>
                     { "Show its requests" }
                 </button>

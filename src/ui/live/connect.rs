@@ -35,7 +35,7 @@ pub fn ConnectCard(ConnectProps { live }: &ConnectProps) -> Html {
     let code = html! { <>{ before }<mark>{ bootstrap }</mark>{ after }</> };
     let login = live.address.mechanism.as_ref().map_or("", |_| " Replace USER and PASSWORD with those of --user.");
     html! {
-        <section class="card connect-card" aria-label="Connect your application">
+        <section class="card connect-card stack" aria-label="Connect your application">
             <h2>{ "Connect your application" }</h2>
             <p>{ "Point any Kafka client at " }<code>{ bootstrap }</code>{ "." }</p>
             <div class="tabs" role="group" aria-label="Language">{ for tabs }</div>

@@ -37,7 +37,7 @@ pub fn source() -> Source {
 /// The name of a client, a group or a topic. Real names are long, so they are shortened to one line.
 pub fn name(name: &str) -> Html {
     if source().has_real_load() {
-        html! { <span class="real-name" title={name.to_owned()}><bdi>{ without_uuid(name) }</bdi></span> }
+        html! { <span class="real-name truncate" title={name.to_owned()}><bdi>{ without_uuid(name) }</bdi></span> }
     } else {
         html! { { name } }
     }

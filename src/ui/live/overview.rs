@@ -62,7 +62,7 @@ fn findings(ui: &Ui, screen: &Screen) -> Html {
         }
     };
     html! {
-        <ul class="service-findings" aria-label="Findings">
+        <ul class="service-findings stack" aria-label="Findings">
             <>{ for open.iter().map(item) }</>
             if open.is_empty() {
                 <li class="muted">{ icon(icons::CHECK) }{ "No open findings" }</li>
@@ -93,7 +93,7 @@ fn section(ui: &Ui, row: &Row, unfolded: &Unfolded) -> Html {
     let retrying = row.retrying();
     let dead_letters = |topic: &Row| {
         let label = text::count(topic.records, "dead letter");
-        html! { <span class="tag warning">{ topic_link(&topic.name, label.into()) }</span> }
+        html! { <span class="tag tone-warning">{ topic_link(&topic.name, label.into()) }</span> }
     };
     let summary = html! {
         if !row.folded.is_empty() {
@@ -156,7 +156,7 @@ fn topic_link(topic: &Rc<str>, label: Html) -> Html {
 
 fn producer(ui: &Ui, producer: &Producer) -> Html {
     html! {
-        <button class="party" onclick={ui.on_select(producer.selection.clone())}>
+        <button class="party chip" onclick={ui.on_select(producer.selection.clone())}>
             <i class={classes!("dot", if producer.is_running { "on" } else { "off" })}></i>
             { name(&producer.name) }
             if !producer.is_running { <small>{ "disconnected" }</small> }
@@ -172,7 +172,7 @@ fn consumer(ui: &Ui, consumer: &Consumer) -> Html {
         Some(_) => ("off", None),
     };
     html! {
-        <button class={classes!("party", class)} onclick={ui.on_select(consumer.selection.clone())}>
+        <button class={classes!("party", "chip", class)} onclick={ui.on_select(consumer.selection.clone())}>
             <i class={classes!("dot", dot)}></i>
             { name(&consumer.name) }
             if let Some((state, _)) = &consumer.state { <small class="state">{ state.clone() }</small> }

@@ -39,7 +39,7 @@ fn DeleteButton(props: &BatchProps) -> Html {
     let BatchProps { topic, partition, offset } = props;
     let dialog = Dialog::DeleteRecords { topic: topic.clone(), partition: *partition, offset: *offset };
     html! {
-        <div class="actions">
+        <div class="actions row">
             <button class="button" onclick={ui.on_open(dialog)}>{ "Delete all records before it" }</button>
         </div>
     }
@@ -54,7 +54,7 @@ fn content(batch: &BatchDetails) -> Html {
                 if let Some(reason) = &batch.decode_error {
                     <p class="muted">{ reason.clone() }</p>
                 }
-                <ul class="records">{ for batch.records.iter().map(record) }</ul>
+                <ul class="records stack">{ for batch.records.iter().map(record) }</ul>
                 if hidden > 0 {
                     <p class="small muted">{ format!("and {} more", text::format_number(hidden as i64)) }</p>
                 }
@@ -67,7 +67,7 @@ fn content(batch: &BatchDetails) -> Html {
 
 fn record(record: &RecordDetails) -> Html {
     html! {
-        <li class="record" key={record.offset}>
+        <li class="record card" key={record.offset}>
             <header>
                 <b>{ text::format_number(record.offset) }</b>
                 <time class="small">{ text::timestamp(record.timestamp) }</time>

@@ -21,7 +21,7 @@ pub fn list(events: &[Rc<EventEntry>]) -> Html {
         return Html::default();
     }
     let content = html! {
-        <ol class="event-list" tabindex="0" aria-label="Events">
+        <ol class="event-list stack" tabindex="0" aria-label="Events">
             { for events.iter().map(|event| html! {
                 <li key={event.id}>
                     <time class="mono small muted">{ time_text(event.at_micros) }</time>

@@ -26,7 +26,7 @@ pub fn Fields(props: &FieldsProps) -> Html {
         let class = classes!(is_highlighted.then_some("highlighted"));
         html! {
             <tr key={index} {class} onmouseenter={highlight(field.bytes)}>
-                <td class={format!("depth-{}", field.depth.min(5))}>{ field.name.clone() }</td>
+                <td style={format!("--depth:{}", field.depth.min(5))}>{ field.name.clone() }</td>
                 <td>
                     <span class="value">{ field.value.clone() }</span>
                     if !field.meaning.is_empty() {
@@ -40,7 +40,7 @@ pub fn Fields(props: &FieldsProps) -> Html {
     html! {
         <section>
             <h3>{ props.title.clone() }{ " " }<span class="muted small">{ text::size(props.total_bytes) }</span></h3>
-            <table class="fields" onmouseleave={highlight(None)}>
+            <table class="table of-text fields" onmouseleave={highlight(None)}>
                 <tbody>{ for props.fields.iter().enumerate().map(row) }</tbody>
             </table>
             { hex_dump(&props.bytes, *highlighted) }
@@ -80,7 +80,7 @@ fn hex_dump(bytes: &[u8], highlighted: Option<(u32, u32)>) -> Html {
             </>
         }
     });
-    html! { <pre class="hex" tabindex="0" aria-label="Bytes">{ for lines }</pre> }
+    html! { <pre class="hex code-block" tabindex="0" aria-label="Bytes">{ for lines }</pre> }
 }
 
 fn printable_char(byte: u8) -> char {

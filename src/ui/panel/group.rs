@@ -92,7 +92,7 @@ fn members(group: &Group) -> Html {
         } else if group.kind == GroupType::Consumer && group.members.len() < MIN_MEMBERS {
             { assignment_table(group) }
         } else {
-            <table class="table members">
+            <table class="table of-text members">
                 { table_head(&["Member", "State", "Partitions"]) }
                 <tbody>{ for group.members.iter().map(|member| member_row(group, member)) }</tbody>
             </table>
@@ -143,7 +143,7 @@ fn SettingsButton(props: &ButtonProps) -> Html {
     let onclick = ui.on_open(Dialog::GroupSettings { group: props.group.clone() });
     html! {
         if !ui.guide.is_lesson {
-            <div class="actions"><button class="button" {onclick}>{ "Members and settings" }</button></div>
+            <div class="actions row"><button class="button" {onclick}>{ "Members and settings" }</button></div>
         }
     }
 }
@@ -169,7 +169,7 @@ fn MemberButton(props: &MemberProps) -> Html {
 fn ResetButton(props: &ButtonProps) -> Html {
     let ui = use_ui();
     let reset = ui.on_open(Dialog::ResetOffsets { group: props.group.clone(), skipped: None });
-    html! { <div class="actions">{ anchored_button("control:reset-offsets", "Reset offsets", reset) }</div> }
+    html! { <div class="actions row">{ anchored_button("control:reset-offsets", "Reset offsets", reset) }</div> }
 }
 
 #[derive(PartialEq, Properties)]
@@ -191,7 +191,7 @@ fn StartOffsets(StartOffsetsProps { group }: &StartOffsetsProps) -> Html {
     html! {
         <>
             { facts(&configs) }
-            <div class="actions">{ anchored_button("control:edit-configs", "Edit configs", edit) }</div>
+            <div class="actions row">{ anchored_button("control:edit-configs", "Edit configs", edit) }</div>
             <table class="table">
                 { table_head(&["Partition", "Start offset", "Lag"]) }
                 <tbody>

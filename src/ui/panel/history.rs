@@ -97,7 +97,7 @@ fn history_section(ui: &Ui, props: &HistoryProps, history: Option<Option<&Record
             </dl>
             <section>
                 <h3>{ "History" }</h3>
-                <ol class="record-history">
+                <ol class="record-history stack">
                     { for history.steps.iter().map(|(micros, step)| html! {
                         <li><time class="mono small muted">{ time_text(*micros) }</time><p>{ step.clone() }</p></li>
                     }) }
@@ -110,7 +110,7 @@ fn history_section(ui: &Ui, props: &HistoryProps, history: Option<Option<&Record
                 </p>
             }
             if let Some(selection) = whole_record {
-                <div class="actions">
+                <div class="actions row">
                     <button class="button" onclick={ui.on_select(selection)}>{ "Show the full record" }</button>
                 </div>
             }

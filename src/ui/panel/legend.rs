@@ -28,7 +28,7 @@ pub fn Legend() -> Html {
             { lesson_link() }
             <section>
                 <h3>{ "Partitions" }</h3>
-                <ul class="legend">
+                <ul class="legend stack">
                     <li>
                         <span class="batch">{ "42" }</span>
                         <span>{ "Record batch with its first offset, newest on the right" }</span>
@@ -64,7 +64,7 @@ pub fn Legend() -> Html {
             </section>
             <section>
                 <h3>{ "Records, with one broker" }</h3>
-                <ul class="legend">
+                <ul class="legend stack">
                     { for records.iter().map(|(class, meaning)| html! {
                         <li><i class={classes!("cell", *class)}></i><span>{ *meaning }</span></li>
                     }) }
@@ -72,7 +72,7 @@ pub fn Legend() -> Html {
             </section>
             <section>
                 <h3>{ "Requests" }</h3>
-                <ul class="legend">
+                <ul class="legend stack">
                     { for kinds.iter().map(|(kind, purpose)| html! {
                         <li>
                             <i class={format!("swatch kind-{}", kind.slug())}></i>
@@ -110,7 +110,7 @@ pub fn FlowLegend() -> Html {
             { lesson_link() }
             <section>
                 <h3>{ "Topics" }</h3>
-                <ul class="legend">{ for records.map(entry) }</ul>
+                <ul class="legend stack">{ for records.map(entry) }</ul>
                 <p class="small muted">{ "Three dots mean that older records do not fit into the lane." }</p>
             </section>
             <section>

@@ -48,7 +48,7 @@ fn MemberPanel(props: &MemberProps) -> Html {
         };
         return html! {
             <Sheet title={member.client_id.to_string()} subtitle="Consumer" is_name=true>
-                { member.silence.map(|silence| html! { <p class="form-error">{ silence.text() }</p> }) }
+                { member.silence.map(|silence| html! { <p class="form-error tinted tone-bad">{ silence.text() }</p> }) }
                 { live::clients::panel(&ui, client, details, unseen) }
             </Sheet>
         };
@@ -69,12 +69,12 @@ fn MemberPanel(props: &MemberProps) -> Html {
     html! {
         <Sheet title={member.client_id.to_string()} {subtitle}>
             if let Some(silence) = member.silence {
-                <p class="form-error">{ silence.text() }</p>
+                <p class="form-error tinted tone-bad">{ silence.text() }</p>
             } else if member.actor.is_some() {
                 { figures }
                 { since_reload(&ui.guide) }
             }
-            if let Some(error) = &member.last_error { <p class="form-error">{ error.clone() }</p> }
+            if let Some(error) = &member.last_error { <p class="form-error tinted tone-bad">{ error.clone() }</p> }
             if let Some(actor) = &member.actor {
                 { actions(&ui, actor, member) }
                 if props.client.is_some() {
@@ -83,10 +83,10 @@ fn MemberPanel(props: &MemberProps) -> Html {
             }
             // The band of a zone has no card for the whole group.
             if member.zone.is_some() {
-                <div class="actions">{ slim_button("Show its group", open_group) }</div>
+                <div class="actions row">{ slim_button("Show its group", open_group) }</div>
             }
             if member.is_streams_instance() {
-                <div class="actions">{ slim_button("Show in the Flow view", open_application) }</div>
+                <div class="actions row">{ slim_button("Show in the Flow view", open_application) }</div>
             }
             { unfolded("Assigned partitions", "", assignment(&ui, props)) }
             { folded("Details", "", facts(&fact_rows(props))) }
@@ -103,7 +103,7 @@ fn assignment(ui: &Ui, MemberProps { member, kind, group, .. }: &MemberProps) ->
         if member.assignment.is_empty() {
             <p class="muted">{ "None" }</p>
         } else if *kind == GroupType::Share {
-            <div class="actions">
+            <div class="actions row">
                 { for member.assignment.iter().map(|it| partition_button(ui, &it.topic, it.partition)) }
             </div>
         } else {
@@ -141,7 +141,7 @@ fn actions(ui: &Ui, actor: &Rc<str>, member: &Member) -> Html {
     };
     let open_settings = ui.on_open(Dialog::ClientSettings { name: actor.clone() });
     html! {
-        <div class="actions">
+        <div class="actions row">
             if has_controls {
                 { anchored_button("control:pause-fetching", pause_label, act(pause_action)) }
                 { anchored_button("control:settings", "Settings", open_settings) }
@@ -157,7 +157,7 @@ fn actions(ui: &Ui, actor: &Rc<str>, member: &Member) -> Html {
             }
             <button data-anchor="control:crash" class="button" onclick={act(ClientAction::Vanish)}
                 title="The process dies. Its group notices when the session times out">
-                { "Crash" }
+                { "Kill" }
             </button>
             if member.is_manual { { acknowledge_button(ui, member, "Renew the lock", Acknowledgement::Renew) } }
             if can_seek {

@@ -21,7 +21,7 @@ mod transaction;
 
 use std::rc::Rc;
 
-use shore_page_model::state::{App, Msg, Selection, View};
+use shore_page_model::state::{App, Msg, Selection};
 use shore_sim::ClientSpec;
 use shore_view::message::Details;
 use shore_view::text;
@@ -30,7 +30,7 @@ use web_sys::{Element, HtmlElement};
 use yew::prelude::*;
 
 pub use self::events::event_text;
-pub use self::legend::Legend;
+pub use self::legend::{FlowLegend, Legend};
 pub use self::record::format_choices;
 pub use self::topic::Configs;
 use super::browser;
@@ -42,8 +42,6 @@ use super::live::source;
 #[derive(PartialEq, Properties)]
 pub struct PanelProps {
     pub app: Rc<App>,
-    /// Shows the legend while nothing is selected.
-    pub has_legend: bool,
 }
 
 #[component]
@@ -52,18 +50,7 @@ pub fn Panel(props: &PanelProps) -> Html {
     let node = use_node_ref();
     use_focus(&node, &app.selection);
     let content = match &app.selection {
-        None if !props.has_legend => Html::default(),
-        None => html! {
-            <div class="panel">
-                <header>
-                    <div>
-                        <h2>{ "Legend" }</h2>
-                        <p class="small muted">{ "Click anything on the page for details" }</p>
-                    </div>
-                </header>
-                if app.view() == View::Flow { <legend::FlowLegend /> } else { <Legend /> }
-            </div>
-        },
+        None => Html::default(),
         Some(Selection::Quorum) => quorum::quorum(app),
         Some(Selection::Node { id }) => node::node(app, *id),
         Some(Selection::Topic { name }) => topic::topic(app, name),
@@ -86,8 +73,7 @@ pub fn Panel(props: &PanelProps) -> Html {
     // A new key for each selection resets the scroll position and the component state.
     let key = format!("{:?}", app.selection);
     html! {
-        <aside {key} ref={node} class={classes!("panel-region", app.selection.is_none().then_some("empty"))}
-            hidden={app.selection.is_none() && !props.has_legend} aria-label="Details">
+        <aside {key} ref={node} class="panel-region" hidden={app.selection.is_none()} aria-label="Details">
             { content }
         </aside>
     }
@@ -154,7 +140,7 @@ fn Sheet(props: &SheetProps) -> Html {
     let title = props.title.clone();
     let copy = ui.on_click(move |ui| ui.copy(title.to_string()));
     html! {
-        <div class="panel">
+        <div class="panel stack">
             <header>
                 <div>
                     <h2 tabindex="-1">{ props.title.clone() }</h2>

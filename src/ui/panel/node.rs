@@ -105,7 +105,7 @@ fn NodePanel(props: &NodeProps) -> Html {
     html! {
         <Sheet title={node.name()} {subtitle}>
             { props.figures.clone() }
-            <div class="actions">
+            <div class="actions row">
                 if node.state == NodeState::Down {
                     { anchored_button("control:start", "Start", act(NodeAction::Start)) }
                 } else {
@@ -113,7 +113,7 @@ fn NodePanel(props: &NodeProps) -> Html {
                         onclick={act(NodeAction::Stop)} title="Lets other nodes take over as leader first">
                         { "Stop cleanly" }
                     </button>
-                    <button class="button danger" onclick={act(NodeAction::Kill)}>{ "Kill" }</button>
+                    <button class="button" onclick={act(NodeAction::Kill)}>{ "Kill" }</button>
                 }
             </div>
             if node.is_broker && ui.guide.shows(Control::Address) {
@@ -125,7 +125,7 @@ fn NodePanel(props: &NodeProps) -> Html {
                 { unfolded("Host", &node.faults.text(), host::repairs(&ui, node)) }
             }
             if node.is_broker {
-                { folded("Zone (rack)", node.zone.as_deref().unwrap_or("none"), rack_controls(&ui, props)) }
+                { folded("Zone", node.zone.as_deref().unwrap_or("none"), rack_controls(&ui, props)) }
             } else {
                 { zone_choice(&ui, LinkEnd::Node(NodeId(node.id)), node.zone.as_ref(), &props.zones) }
             }
@@ -164,7 +164,7 @@ fn AdvertisedAddress(props: &AddressProps) -> Html {
             <label class="field"><span>{ "Advertised address" }</span>
                 <input ref={input} type="text" spellcheck="false" autocapitalize="off" />
             </label>
-            <button class="button" title="The broker restarts to read advertised.listeners">{ "Apply" }</button>
+            <button class="button" title="The broker restarts to read advertised.listeners">{ "Change" }</button>
         </form>
     }
 }
@@ -184,7 +184,7 @@ fn rack_controls(ui: &Ui, props: &NodeProps) -> Html {
     let racks: BTreeSet<&str> = props.zones.iter().map(|zone| &**zone).chain(SUGGESTED_RACKS).collect_set();
     html! {
         <>
-            <label class="field"><span>{ "Rack" }</span>
+            <label class="field"><span>{ "Zone" }</span>
                 <select {onchange}>
                     <option value="" selected={current.is_none()}>{ "none" }</option>
                     <>{ for racks.into_iter().map(|rack| html! {
@@ -192,11 +192,11 @@ fn rack_controls(ui: &Ui, props: &NodeProps) -> Html {
                     }) }</>
                 </select>
                 <small>
-                    { "The broker restarts to read broker.rack. New topics spread their replicas over the racks." }
+                    { "The broker restarts to read broker.rack. New topics spread their replicas over the zones." }
                 </small>
             </label>
             if let Some(site @ Site { zone: Some(zone), .. }) = &props.site {
-                <div class="actions" data-anchor="control:kill-rack">
+                <div class="actions row" data-anchor="control:kill-rack">
                     <span class="small muted">{ format!("All of zone {}:", zone.name) }</span>
                     { zone_buttons(ui, site, zone, "button") }
                 </div>

@@ -103,7 +103,7 @@ fn actions(ui: &Ui, props: &PartitionProps) -> Html {
         _ => None,
     };
     html! {
-        <div class="actions">
+        <div class="actions row">
             <button class="button" disabled={is_empty} onclick={ui.on_open(delete)}>{ "Delete records" }</button>
             if props.has_other_brokers {
                 <button class="button" onclick={ui.on_open(reassign)}>{ "Reassign" }</button>
@@ -219,7 +219,7 @@ fn segments(log_details: &PartitionDetails) -> Html {
     html! {
         <>
             <p class="small muted"><code>{ log_details.directory.clone() }</code></p>
-            <ul class="records">{ for log_details.segments.iter().rev().map(segment) }</ul>
+            <ul class="records stack">{ for log_details.segments.iter().rev().map(segment) }</ul>
         </>
     }
 }
@@ -228,7 +228,7 @@ fn segment(segment: &SegmentDetails) -> Html {
     let base_offset = text::format_number(segment.base_offset);
     let end_offset = text::format_number(segment.end_offset);
     html! {
-        <li class="record" key={segment.base_offset}>
+        <li class="record card" key={segment.base_offset}>
             <header>
                 <b>{ format!("{base_offset} to {end_offset}") }</b>
                 <span>{ text::size(segment.bytes) }{ if segment.active { ", active" } else { "" } }</span>

@@ -87,7 +87,7 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
         <Sheet title={producer.name.to_string()} subtitle="Producer">
             { figures }
             { since_reload(&ui.guide) }
-            if let Some(error) = &producer.last_error { <p class="form-error">{ error.clone() }</p> }
+            if let Some(error) = &producer.last_error { <p class="form-error tinted tone-bad">{ error.clone() }</p> }
             if producer.is_restarting {
                 <p class="small" role="status">{ "The new settings apply when the waiting records have been sent." }</p>
             }
@@ -95,7 +95,7 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
             if spec.is_some() {
                 { zone_choice(&ui, LinkEnd::Client(producer.name.to_string()), producer.zone.as_ref(), &props.zones) }
             }
-            <div class="actions">
+            <div class="actions row">
                 if spec.is_some() {
                     { anchored_button("control:settings", "Settings", open_settings) }
                     { code::show_button(&ui, &producer.name) }
@@ -113,7 +113,7 @@ fn ProducerPanel(props: &ProducerProps) -> Html {
                 if !producer.belongs_to_program() {
                     <button class="button" onclick={remove}>{ "Remove" }</button>
                 }
-                if can_crash { { anchored_button("control:crash", "Crash", crash) } }
+                if can_crash { { anchored_button("control:crash", "Kill", crash) } }
             </div>
             { folded("Details", "", facts(&rows)) }
             if let Some(spec) = spec {

@@ -66,7 +66,7 @@ fn QuorumPanel(props: &QuorumProps) -> Html {
     html! {
         <Sheet title="Controllers" subtitle="They store the metadata and elect partition leaders">
             { facts(&rows) }
-            <table class="table members">
+            <table class="table of-text members">
                 <thead>
                     <tr>
                         <th>{ "Node" }</th>

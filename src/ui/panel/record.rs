@@ -81,7 +81,7 @@ fn AcquisitionLock(LockProps { holder, seconds_left }: &LockProps) -> Html {
         <section>
             <h3>{ format!("Acquired by {}, {seconds_left} s left", holder.client_id) }</h3>
             if holder.is_manual {
-                <div class="actions">
+                <div class="actions row">
                     { acknowledge_buttons(&ui, holder) }
                     { acknowledge_button(&ui, holder, "Renew", Acknowledgement::Renew) }
                 </div>
@@ -112,7 +112,7 @@ fn RecordView(props: &RecordViewProps) -> Html {
         <>
             if let Some(letter) = DeadLetter::of(record) { { failure(&ui, &letter) } }
             { facts(&rows) }
-            <div class="actions">
+            <div class="actions row">
                 if !record.is_marker() && !ui.guide.is_limited {
                     <button class="button" onclick={ui.on_open(Dialog::Resend(set.clone()))}>{ "Send again" }</button>
                     <button class="button" onclick={ui.on_open(Dialog::EditRecord(set))}>{ "Edit and send" }</button>
@@ -146,8 +146,8 @@ fn failure(ui: &Ui, letter: &DeadLetter) -> Html {
     let cause = letter.stack_trace.as_deref().and_then(root_cause).filter(|cause| !is_repeated(cause));
     let original = letter.topic.as_deref().zip(letter.partition).zip(letter.offset);
     html! {
-        <section class="dead-letter">
-            if !letter.error.is_empty() { <p class="form-error">{ letter.error.clone() }</p> }
+        <section class="dead-letter stack">
+            if !letter.error.is_empty() { <p class="form-error tinted tone-bad">{ letter.error.clone() }</p> }
             if let Some(cause) = cause { <p class="small">{ format!("Caused by {}", text::shorten(cause, 300)) }</p> }
             if let Some(((topic, partition), offset)) = original {
                 <p class="small">
@@ -202,7 +202,7 @@ fn content(content: Option<&Content>, format: Format, null: &'static str) -> Htm
         }
         Some(content) => html! {
             <>
-                <pre class="content" tabindex="0" aria-label="Content">{ format::full(content, format) }</pre>
+                <pre class="content code-block" tabindex="0" aria-label="Content">{ format::full(content, format) }</pre>
                 if content.is_truncated() {
                     <p class="small muted">
                         { format!("The first {} of {}", size(content.bytes.len()), size(content.len)) }

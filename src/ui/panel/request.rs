@@ -96,7 +96,7 @@ fn MakeFail(props: &MakeFailProps) -> Html {
         })
     };
     html! {
-        <div class="make-fail">
+        <div class="make-fail stack">
             <label class="field">
                 <span>{ format!("Fault for the {request}") }</span><select ref={select}>{ options }</select>
             </label>

@@ -66,7 +66,7 @@ fn actions(ui: &Ui, topic: &Rc<str>) -> Html {
     let add_partitions = ui.on_open(Dialog::CreatePartitions { topic: topic.clone() });
     let delete = ui.on_open(Dialog::DeleteTopic { topic: topic.clone() });
     html! {
-        <div class="actions">
+        <div class="actions row">
             <button class="button" onclick={send}>{ "Send a record" }</button>
             { anchored_button("control:edit-configs", "Edit configs", edit_configs) }
             { anchored_button("control:add-partitions", "Add partitions", add_partitions) }

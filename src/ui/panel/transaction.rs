@@ -36,7 +36,7 @@ pub fn transaction(app: &App, id: &Rc<str>) -> Html {
                 if transaction.partitions.is_empty() {
                     <p class="muted">{ "None" }</p>
                 } else {
-                    <ul class="partitions">
+                    <ul class="partitions row">
                         { for transaction.partitions.iter().map(|(topic, index)| {
                             let partition = text::partition(topic, *index);
                             html! { <li key={partition.clone()}><code>{ partition }</code></li> }

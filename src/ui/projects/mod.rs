@@ -21,11 +21,11 @@ use wasm_bindgen_futures::{JsFuture, spawn_local};
 use yew::prelude::*;
 
 use super::browser::{self, to_js};
+use super::caption;
 use super::context::Ui;
 use super::editor::temporary_programs;
 use super::router::{HistoryEntry, Location, navigate, navigate_to_view};
 use super::site::{PageView, Route};
-use super::welcome;
 
 const MAX_NAME_CHARS: usize = 60;
 /// The key of the editor's files among the entries of a project.
@@ -222,20 +222,22 @@ pub async fn add(ui: Ui, NewProject { store, name, editor, script }: NewProject)
         return;
     }
     let example = script.as_deref().and_then(Example::find);
-    let text = example.map_or(format!("This is the new project {name}."), |example| example.suggestion().to_owned());
-    let mut greeting = vec![Msg::Notify { text: text.into(), is_error: false }];
+    let mut greeting = Vec::new();
     if files.is_some() {
         greeting.push(Msg::ShowEditor(true));
     }
     if let Some(example) = example {
+        caption::set_task(&store, example);
         // The stage of an example needs the height.
         greeting.extend([Msg::CloseDrawer, Msg::ResetView(ViewChoice::with_stage(example.shows_flow()))]);
+    } else {
+        greeting.push(Msg::Notify { text: format!("This is the new project {name}.").into(), is_error: false });
     }
     if let Some(script) = script.filter(|script| Comparison::is_in(script)) {
         greeting.push(Msg::Compare(CompareMsg::Present { script, is_link: false }));
     }
     GREETING.set(greeting);
-    welcome::dismiss();
+    caption::dismiss_headline();
     open(Some(&store));
 }
 

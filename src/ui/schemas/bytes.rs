@@ -33,7 +33,7 @@ pub fn Inspector(props: &InspectorProps) -> Html {
             if let Some(error) = &layout.error {
                 <p class="error">{ format!("This cannot be decoded, because {error}") }</p>
             } else {
-                <pre class="content" tabindex="0" aria-label="Content">{ for fields }</pre>
+                <pre class="content code-block" tabindex="0" aria-label="Content">{ for fields }</pre>
                 if props.content.readable().is_truncated() {
                     <p class="small muted">{ "The decoded value is too long to show completely." }</p>
                 }
@@ -108,7 +108,7 @@ pub fn Formats(props: &FormatsProps) -> Html {
             </section>
         })
     };
-    html! { <div class="formats">{ for samples.records.iter().filter_map(row) }</div> }
+    html! { <div class="formats stack">{ for samples.records.iter().filter_map(row) }</div> }
 }
 
 fn byte_layout(layout: &ByteLayout, chosen: &UseStateHandle<String>) -> Html {

@@ -59,7 +59,7 @@ fn Schemas(props: &Props) -> Html {
     let link = |(name, summary): &(String, String)| {
         let current = (*name == selected.latest.subject).then_some("true");
         html! {
-            <button aria-current={current} onclick={on_choose(name, None)}>
+            <button class="option" aria-current={current} onclick={on_choose(name, None)}>
                 <code>{ name }</code><small>{ summary }</small>
             </button>
         }
@@ -83,7 +83,7 @@ fn Schemas(props: &Props) -> Html {
 
 fn introduction(ui: &Ui) -> Html {
     html! {
-        <div class="no-schemas">
+        <div class="no-schemas stack">
             <h2>{ "No schemas yet" }</h2>
             <p>
                 { "A schema lists the fields of a record and their types. " }

@@ -114,7 +114,7 @@ fn rejection(ui: &Ui, change: &RejectedChange) -> Html {
     let time = text::clock_in_tenths(change.at_micros);
     html! {
         <section class="card schema-card rejected-change" aria-label="Rejected change" data-anchor="figure:rejection">
-            <header><h3>{ "Rejected change" }</h3><p class="tag">{ "not compatible" }</p></header>
+            <header><h3>{ "Rejected change" }</h3><p class="tag tone-bad">{ "not compatible" }</p></header>
             <div>
                 <h4>{ format!("At {time}, a client proposed a successor of version {}", change.base_version) }</h4>
                 { diff(&change.changed_lines) }

@@ -62,7 +62,7 @@ pub fn GroupCard(props: &GroupProps) -> Html {
         props.selection == Some(Selection::Member { group: group.id.clone(), name: member.name().clone() })
     };
     html! {
-        <section class="group-card" data-anchor={format!("group:{}", group.id)}
+        <section class="group-card stack" data-anchor={format!("group:{}", group.id)}
             aria-label={format!("Group {}", group.id)}>
             <header>
                 <button class="button plain slim" onclick={ui.on_select(Selection::Group { id: group.id.clone() })}>
@@ -239,7 +239,7 @@ fn MemberCard(props: &MemberProps) -> Html {
             } else if props.kind == GroupType::Share {
                 { share_group::held_records(&ui, member) }
             } else {
-                <ul class="assigned">
+                <ul class="assigned stack">
                     { for member.assignment.iter().map(|it| assigned(it, &props.group, shows_lag)) }
                 </ul>
                 if shows_lag {
@@ -285,7 +285,7 @@ fn transaction_figures(processing: &ProcessorState) -> Html {
 
 fn last_records(member: &Member) -> Html {
     html! {
-        <div class="last-handled" role="group" aria-label="Last records">
+        <div class="last-handled stack" role="group" aria-label="Last records">
             { for member.last_handled.iter().map(|(offset, content)| html! {
                 <p>
                     <code class="muted">{ text::format_number(*offset) }</code>

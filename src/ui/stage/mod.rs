@@ -111,9 +111,9 @@ pub fn Stage(props: &StageProps) -> Html {
             if let Some(excerpt) = &excerpt {
                 { topic_list(&props.screen, &excerpt.selected, &props.topic_choice.pinned) }
             }
-            <div class="column clients producers">
+            <div class="column clients producers stack">
                 <header><h2><TermButton term="Producer" label="Producers" /></h2></header>
-                <div class="cards">
+                <div class="cards stack">
                     <>{ for producers.iter().map(|producer| producer_card(&props.selection, producer)) }</>
                     if !form_topics.is_empty() {
                         <SendForm topics={form_topics} last_sent={last_sent.cloned()} />
@@ -127,9 +127,9 @@ pub fn Stage(props: &StageProps) -> Html {
                 show_internal={props.show_internal} running={props.running} selected_key={selected_key.clone()}
                 jumps={props.jumps} {has_bands}
                 listed_topic={excerpt.as_ref().map(|excerpt| excerpt.selected.clone())} />
-            <div class="column clients consumers">
+            <div class="column clients consumers stack">
                 <header><h2><TermButton term="Consumer" label="Consumers" /></h2></header>
-                <div class="cards">
+                <div class="cards stack">
                     <>{ for groups.map(|group| group_card(&ui, props, group, are_groups_foldable)) }</>
                 </div>
                 if let Some(excerpt) = &excerpt { { other_groups(&ui, &props.screen, &excerpt.other_groups) } }
@@ -170,7 +170,7 @@ fn producer_card(selection: &Option<Selection>, producer: &Rc<Producer>) -> Html
 /// Spring has a transactional id for each producer of a pool, so those of real clients are folded.
 fn transactions(props: &StageProps) -> Html {
     let all = &props.screen.transactions;
-    let cards = html! { <div class="cards">{ for all.iter().map(|it| transaction_card(props, it)) }</div> };
+    let cards = html! { <div class="cards stack">{ for all.iter().map(|it| transaction_card(props, it)) }</div> };
     html! {
         if source().has_real_load() {
             <details class="transactional-ids">

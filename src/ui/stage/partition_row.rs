@@ -128,7 +128,7 @@ pub fn PartitionRow(props: &PartitionRowProps) -> Html {
             <div class="positions">{ positions(&props.consumers, &tape) }</div>
             <>{ for tape.share_rows.iter().map(|row| share_group::state_row(&ui, &tape, row)) }</>
             if !tape.lookup.is_empty() {
-                <ol class="lookup" data-anchor={format!("lookup:{name}")}>
+                <ol class="lookup row" data-anchor={format!("lookup:{name}")}>
                     { for tape.lookup.iter().map(|(title, detail)| html! {
                         <li><b>{ title }</b>{ " " }{ detail }</li>
                     }) }

@@ -216,7 +216,7 @@ pub fn RateControl(props: &RateProps) -> Html {
     let slower = RATES.iter().rev().copied().find(|&rate| rate < producer.rate_milli);
     let faster = RATES.iter().copied().find(|&rate| rate > producer.rate_milli);
     html! {
-        <div class="rate above" data-anchor={format!("rate:{}", producer.name)} role="group"
+        <div class="rate above group" data-anchor={format!("rate:{}", producer.name)} role="group"
             aria-label={format!("Records per second of {}", producer.name)}>
             <button class="button slim icon" disabled={slower.is_none()} onclick={set(slower)} aria-label="Slower">
                 { "−" }

@@ -51,7 +51,7 @@ pub fn strip(rebalance: &Rebalance, group: &Group, now: u64, guide: &Guide) -> H
 
 fn small_figure(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
     html! {
-        <figure class="rebalance strip" data-anchor={format!("rebalance:{}", group.id)}
+        <figure class="rebalance strip stack" data-anchor={format!("rebalance:{}", group.id)}
             aria-label={label(rebalance, now)}>
             <figcaption class="small">
                 <b>{ kind(rebalance) }{ " rebalance" }</b>{ ": " }{ interruption(rebalance, now) }
@@ -76,7 +76,7 @@ pub fn comparison(screen: &Screen, group: &Group) -> Option<Html> {
         "To compare it with {missing} rebalance, add two consumers with the assignor {assignor} to another group."
     );
     Some(html! {
-        <section class="rebalances">
+        <section class="rebalances stack">
             <h3>{ if latest.end_micros.is_none() { "Rebalance in progress" } else { "Last rebalance" } }</h3>
             { figure(latest, group, screen.clock.now_micros) }
             if let Some((other, group)) = other.and_then(|other| Some((other, group_of(other)?))) {
@@ -95,7 +95,7 @@ fn figure(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
     let generations =
         text::count(rebalance.generations.len(), if rebalance.is_incremental() { "epoch" } else { "generation" });
     html! {
-        <figure class="rebalance" aria-label={label(rebalance, now)}>
+        <figure class="rebalance stack" aria-label={label(rebalance, now)}>
             { lanes(rebalance, group, now) }
             <figcaption class="small">
                 <b>{ explanation(rebalance) }</b>

@@ -27,7 +27,7 @@ pub fn Registry(Props { card }: &Props) -> Html {
     };
     let on_crash = ui.on_command(Action::Client(NAME.to_owned(), ClientAction::Vanish));
     html! {
-        <article class="card client registry" aria-label="Schema registry" data-anchor="control:registry">
+        <article class="card client registry stack" aria-label="Schema registry" data-anchor="control:registry">
             <p class="name"><i class={classes!("dot", dot)}></i><span>{ "Schema registry" }</span></p>
             <p class="figures">
                 <Link view={PageView::Schemas}>{ text::count(card.subjects, "subject") }</Link>
@@ -38,7 +38,7 @@ pub fn Registry(Props { card }: &Props) -> Html {
             } else if !card.is_running {
                 <p class="small muted">{ "loads _schemas on demand" }</p>
             } else if ui.guide.shows(Control::Faults) {
-                <p>{ slim_button("Crash", on_crash) }</p>
+                <p>{ slim_button("Kill", on_crash) }</p>
             }
         </article>
     }

@@ -58,7 +58,9 @@ pub struct ReplicaProps {
 #[component]
 pub fn ReplicaCell(props: &ReplicaProps) -> Html {
     let ui = use_ui();
+    let explains_watermark = ui.guide.explains("high watermark");
     let partition = &props.partition;
+    let high_watermark = text::format_number(partition.high_watermark);
     let line = props.tape.as_ref().map_or(0.0, |tape| tape.width - tape.x_of(partition.high_watermark));
     let style = format!("grid-column:{};--line:{line:.1}px", props.line);
     let replica = partition.replicas.iter().find(|replica| replica.broker == props.broker);
@@ -100,7 +102,7 @@ pub fn ReplicaCell(props: &ReplicaProps) -> Html {
     let is_leader = matches!(status, ReplicaStatus::Leader | ReplicaStatus::Lossy | ReplicaStatus::Silent);
     let is_abnormal = !matches!(status, ReplicaStatus::Leader | ReplicaStatus::Follower);
     let is_detailed = props.detail == Detail::Full;
-    let shown_status = if is_abnormal || is_detailed { status_text.as_str() } else { "" };
+    let shown_status = if is_leader || is_abnormal || is_detailed { status_text.as_str() } else { "" };
     let end = replica.and_then(|replica| replica.log_end).unwrap_or_default();
     let diverges_at = replica.and_then(|replica| replica.diverges_at);
     let is_far_behind =
@@ -110,8 +112,9 @@ pub fn ReplicaCell(props: &ReplicaProps) -> Html {
             <p class="caption">
                 <code class="name"><span>{ props.topic.clone() }</span>{ format!("-{}", partition.index) }</code>
                 <span title={status_text.clone()}>{ shown_status }</span>
-                if is_detailed {
-                    <code class="end">{ text::format_number(end) }</code>
+                <code class="end">{ text::format_number(end) }</code>
+                if is_leader && explains_watermark {
+                    <small class="watermark">{ format!("high watermark {high_watermark}") }</small>
                 }
             </p>
             if is_leader {

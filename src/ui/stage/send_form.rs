@@ -38,7 +38,7 @@ pub fn SendForm(props: &SendFormProps) -> Html {
         })
     };
     html! {
-        <form class="card client send-form" aria-label="Your record" data-anchor="control:send-form" {onsubmit}>
+        <form class="card client send-form stack" aria-label="Your record" data-anchor="control:send-form" {onsubmit}>
             if props.topics.len() > 1 {
                 <label class="field"><span>{ "Topic" }</span>
                     <select ref={topic}>

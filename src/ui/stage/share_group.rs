@@ -86,14 +86,14 @@ pub fn held_records(ui: &Ui, member: &Member) -> Html {
                 { since_reload(&ui.guide) }
             }
             { for member.held.iter().map(|record| html! {
-                <p class={classes!("held-record", urgency(record.lock))}>
+                <p class={classes!("held-record", "group", urgency(record.lock))}>
                     <code class="muted">{ text::format_number(record.offset) }</code>
                     <span>{ record.text.as_ref().map(record_text::value) }</span>
                     <b title="The time left on its lock">{ icon(icons::LOCK) }{ record.lock.seconds_left }{ " s" }</b>
                 </p>
             }) }
             if member.is_manual {
-                <div class="acknowledgements above">{ acknowledge_buttons(ui, member) }</div>
+                <div class="acknowledgements above row">{ acknowledge_buttons(ui, member) }</div>
             }
         </>
     }

@@ -59,9 +59,9 @@ fn TopicList(ListProps { topics }: &ListProps) -> Html {
         }
     };
     html! {
-        <section class="topic-list" aria-label="Topics on the stage">
+        <section class="topic-list card" aria-label="Topics on the stage">
             <h2>{ "Topics " }<span class="muted">{ topics.len() }</span></h2>
-            <input type="search" placeholder="Filter topics" aria-label="Filter topics" {oninput} />
+            <input type="search" placeholder="Filter" aria-label="Filter topics" {oninput} />
             <div>{ for rows.chunk_by(|(one, _), (other, _)| one == other).map(group) }</div>
             if rows.is_empty() { <p class="small muted">{ "No topic has this name" }</p> }
         </section>
@@ -72,7 +72,7 @@ fn row(ui: &Ui, topic: &ListedTopic, prefix: &str) -> Html {
     let name = &topic.name;
     html! {
         <li key={&**name}>
-            <button class="name" aria-label={format!("Show {name}")} aria-pressed={topic.is_selected.to_string()}
+            <button class="name option" aria-label={format!("Show {name}")} aria-pressed={topic.is_selected.to_string()}
                 onclick={ui.on_send(Msg::ShowTopic(name.clone()))}>
                 { live::name(&name[prefix.len()..]) }
             </button>
@@ -125,5 +125,6 @@ fn other_clients(cards: Vec<Html>) -> Html {
 
 /// It has no anchor, so no requests fly from it.
 fn other_client(ui: &Ui, name: &str, summary: &str, selection: Selection) -> Html {
-    html! { <button key={name} onclick={ui.on_select(selection)}><b>{ name }</b><span>{ summary }</span></button> }
+    let onclick = ui.on_select(selection);
+    html! { <button key={name} class="card" {onclick}><b>{ name }</b><span>{ summary }</span></button> }
 }

@@ -42,6 +42,7 @@ pub fn ActivityChart(props: &ActivityChartProps) -> Html {
                 style={format!("width:{:.2}%", percent(history.end_micros))}>
                 <path d={throughput_path(&history.throughput)} />
             </svg>
+            <small class="throughput-label">{ "Records written" }</small>
             if let Some((parent, at_micros)) = history.parent_branch().filter(|_| ui.guide.shows(Control::Time)) {
                 <div class="parent-branch" style={span_style(at_micros, parent.end_micros)}>
                     <span>{ format!("Run {}", parent.number) }</span>

@@ -17,6 +17,7 @@ pub use self::activity::ActivityChart;
 use super::browser;
 use super::context::{Ui, use_ui};
 use super::icons::{self, icon};
+use super::present::PresentControls;
 
 /// Speeds in percent of real time. A device may not reach the highest ones.
 const SPEEDS: [(u32, &str); 11] = [
@@ -39,6 +40,8 @@ pub struct TimeProps {
     pub history: Rc<History>,
     #[prop_or_default]
     pub is_paused_by_lesson: bool,
+    #[prop_or_default]
+    pub is_presenting: bool,
     /// The progress of the history from before a reload.
     #[prop_or_default]
     pub rebuilt_percent: Option<u32>,
@@ -69,7 +72,7 @@ pub fn TimeBar(props: &TimeProps) -> Html {
     let set_speed = on_select(|percent| Action::Clock(ClockAction::SetSpeed { speed: Speed(percent) }).into());
     let show_branch = on_select(Command::ShowBranch);
     html! {
-        <section class="time" aria-label="Time">
+        <section class="time group" aria-label="Time">
             <div class="time-controls">
                 { clock_buttons(&ui, paused, is_basic) }
                 <p class="clock">
@@ -77,7 +80,7 @@ pub fn TimeBar(props: &TimeProps) -> Html {
                         { text::clock_in_tenths(props.clock.now_micros) }
                     </time>
                     if !history.is_at_end {
-                        <button class="button plain to-end" onclick={ui.on_command(Command::GoToEnd)}
+                        <button class="button plain slim to-end" onclick={ui.on_command(Command::GoToEnd)}
                             title="Go to the end (End)">
                             { "/ " }{ text::clock_in_seconds(history.end_micros) }
                         </button>
@@ -127,6 +130,7 @@ pub fn TimeBar(props: &TimeProps) -> Html {
                     { icon(icons::FORK) }<span>{ "Fork from here" }</span>
                 </button>
             </div>
+            if props.is_presenting { <PresentControls /> }
         </section>
     }
 }
@@ -136,21 +140,21 @@ fn clock_buttons(ui: &Ui, paused: bool, is_basic: bool) -> Html {
     let (label, path, action) =
         if paused { ("Play", icons::PLAY, ClockAction::Resume) } else { ("Pause", icons::PAUSE, ClockAction::Pause) };
     html! {
-        <div class="transport" role="group" aria-label="Clock">
-            <button class="button icon" hidden={is_basic} onclick={ui.on_command(Command::StepBack)}
+        <div class="transport card" role="group" aria-label="Clock">
+            <button class="button plain icon" hidden={is_basic} onclick={ui.on_command(Command::StepBack)}
                 aria-label="Step back" title="Back to the last event (,)">
                 { icon(icons::STEP_BACK) }
             </button>
-            <button class="button play" data-anchor="control:play" onclick={ui.on_command(Action::Clock(action))}
+            <button class="button plain play" data-anchor="control:play" onclick={ui.on_command(Action::Clock(action))}
                 aria-label={label} title={format!("{label} (space)")}>
                 { icon(path) }<span>{ label }</span>
             </button>
-            <button class="button icon" hidden={is_basic} disabled={!paused} onclick={ui.on_command(Command::Step)}
-                aria-label="Step" title="Run to the next event (.)">
+            <button class="button plain icon" hidden={is_basic} disabled={!paused}
+                onclick={ui.on_command(Command::Step)} aria-label="Step" title="Run to the next event (.)">
                 { icon(icons::STEP) }
             </button>
-            <button class="button icon" hidden={is_basic} onclick={ui.on_open(Dialog::RunUntil)} aria-label="Run until"
-                title="Run until a condition holds (u)">
+            <button class="button plain icon" hidden={is_basic} onclick={ui.on_open(Dialog::RunUntil)}
+                aria-label="Run until" title="Run until a condition holds (u)">
                 { icon(icons::RUN_UNTIL) }
             </button>
         </div>

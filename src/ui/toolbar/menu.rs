@@ -11,7 +11,7 @@ use crate::ui::icons::{self, icon};
 #[derive(PartialEq, Properties)]
 pub struct MenuProps {
     pub label: AttrValue,
-    /// A menu with an icon stands out.
+    /// The menu with the plus sign stands out.
     #[prop_or_default]
     pub icon: Option<&'static str>,
     #[prop_or_default]
@@ -96,13 +96,13 @@ pub fn Menu(props: &MenuProps) -> Html {
     let groups = props.groups.iter().filter(|items| !items.is_empty());
     html! {
         <div class="menu" ref={container} {onfocusout} onmousedown={keep_focus}>
-            <button class={classes!("button", props.icon.is_none().then_some("plain"))} ref={button}
+            <button class={classes!("button", (props.icon != Some(icons::PLUS)).then_some("plain"))} ref={button}
                 aria-haspopup="menu" aria-expanded={is_open.to_string()} aria-keyshortcuts={props.shortcut}
                 onclick={on_toggle(&is_open)}>
                 { props.icon.map(icon) }<span>{ &props.label }</span>{ icon(icons::CHEVRON_DOWN) }
             </button>
             if *is_open {
-                <div role="menu" aria-label={&props.label} {onkeydown}>
+                <div class="floating" role="menu" aria-label={&props.label} {onkeydown}>
                     { for groups.map(|items| html! { <div role="group">{ for items.iter().map(item) }</div> }) }
                 </div>
             }

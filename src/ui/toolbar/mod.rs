@@ -8,30 +8,28 @@ use shore_lesson::Control;
 use shore_page_model::protocol::{Command, ProjectCommand, RunChoice};
 use shore_page_model::state::summary::replica::health_summary;
 use shore_page_model::state::{App, Dialog, FlowMsg, Msg, View};
-use shore_sim::{Action, AdminAction, GroupProtocol};
+use shore_sim::{Action, AdminAction};
 use shore_view::message::{NodeState, Screen};
 use yew::prelude::*;
 
 pub use self::menu::{Menu, MenuItem};
 use super::context::{Ui, use_ui};
-use super::elements::view_button;
 use super::icons::{self, icon};
-use super::live;
 use super::projects::menu::ProjectMenu;
-use super::router::{HistoryEntry, navigate};
-use super::site::Route;
-use super::{browser, clusters};
+use super::router::{HistoryEntry, Link, navigate, return_to_stage};
+use super::site::{PageView, Route};
+use super::{browser, clusters, live, present};
 
-pub fn toolbar(ui: &Ui, app: &App) -> Html {
+pub fn toolbar(ui: &Ui, app: &App, page: &PageView) -> Html {
     let screen = &app.screen;
     let view = app.view();
     html! {
-        <section class="toolbar" aria-label="Toolbar">
+        <section class="toolbar row" aria-label="Toolbar">
             if app.is_stored() || (app.flow.is_stored && app.is_replay()) {
                 <ProjectMenu />
             }
             { screen.clusters.as_ref().map(|both| clusters::switch(ui, app, both)) }
-            { view_switch(ui, app) }
+            { view_switch(ui, app, page) }
             if let Some(both) = screen.clusters.as_ref().filter(|_| view == View::BothClusters) {
                 if !ui.guide.is_limited {
                     <p class="cluster-health small muted">
@@ -41,46 +39,81 @@ pub fn toolbar(ui: &Ui, app: &App) -> Html {
             } else if view != View::Compare {
                 { status(ui, screen) }
             }
-            if app.source.has_outside_clients() {
-                { screen.live.as_ref().map(|status| live::bars::actions(ui, app, status)) }
-            } else if view == View::Compare {
-                <div class="group push">{ examples_button(ui) }</div>
-            } else if app.compare.open_run.is_none() {
-                <Actions has_tasks={app.lesson.is_some()} is_editor_open={app.is_editor_open}
-                    has_code={app.has_code() || app.runs_client_program()}
-                    is_sandbox={app.flow.is_stored} has_several_brokers={screen.brokers().count() > 1}
-                    has_zones={screen.zones.len() > 1} has_second_cluster={screen.clusters.is_some()}
-                    new_application={app.flow.unused_application_id()} />
+            // The other pages have their own buttons.
+            if *page == PageView::Cluster {
+                { actions(ui, app) }
             }
         </section>
     }
 }
 
-fn view_switch(ui: &Ui, app: &App) -> Html {
+fn actions(ui: &Ui, app: &App) -> Html {
+    let screen = &app.screen;
+    html! {
+        if app.source.has_outside_clients() {
+            { screen.live.as_ref().map(|status| live::bars::actions(ui, app, status)) }
+        } else if app.view() == View::Compare {
+            <div class="group">{ examples_button(ui) }</div>
+        } else if app.compare.open_run.is_some() {
+            <div class="group">{ present_button(ui) }</div>
+        } else {
+            <Actions has_tasks={app.lesson.is_some()} is_editor_open={app.is_editor_open}
+                has_code={app.has_code() || app.runs_client_program()}
+                is_sandbox={app.flow.is_stored} has_several_brokers={screen.brokers().count() > 1}
+                has_zones={screen.zones.len() > 1} has_second_cluster={screen.clusters.is_some()}
+                new_application={app.flow.unused_application_id()} />
+        }
+    }
+}
+
+fn view_switch(ui: &Ui, app: &App, page: &PageView) -> Html {
     let view = app.view();
     let has_flow = !ui.guide.is_limited || app.teaches_streams() || app.view_choice.prefers_flow();
     let has_comparison = !ui.guide.is_lesson && app.can_show(View::Compare);
     let is_for_both = app.can_show(View::BothClusters) && matches!(view, View::BothClusters | View::Compare);
-    let button = |label, target: View| {
-        app.can_show(target).then(|| view_button(ui, label, view == target, Msg::ShowView(target)))
+    let button = |label: &'static str, target: View| {
+        let class = classes!("button", "slim", (target == View::Compare).then_some("to-comparison"));
+        let is_pressed = view == target && *page == PageView::Cluster;
+        let onclick = ui.on_click(move |ui| {
+            ui.send(Msg::ShowView(target));
+            return_to_stage();
+        });
+        html! {
+            if app.can_show(target) {
+                <button {class} aria-pressed={is_pressed.to_string()} {onclick}>{ label }</button>
+            }
+        }
+    };
+    let link = |label: &'static str, view: PageView, is_current: bool| {
+        html! { <Link {view} {is_current} classes="button slim">{ label }</Link> }
     };
     html! {
-        if (app.can_show(View::Figure) || has_flow) && (!is_for_both || has_comparison) {
-            <div class="tabs view-switch" role="group" aria-label="View" title="Switch with V">
-                { button("Figure", View::Figure) }
-                { button("Overview", View::Overview) }
-                if is_for_both {
-                    { button("Overview", View::BothClusters) }
-                } else {
-                    { button("Brokers", View::Brokers) }
-                    { button("Flow", View::Flow).filter(|_| has_flow) }
-                }
-                if has_comparison {
-                    <button class="button slim to-comparison" aria-pressed={(view == View::Compare).to_string()}
-                        onclick={ui.on_send(Msg::ShowView(View::Compare))}>{ "Compare" }</button>
-                }
-            </div>
-        }
+        <div class="tabs view-switch" role="group" aria-label="View">
+            { button("Figure", View::Figure) }
+            { button("Overview", View::Overview) }
+            if is_for_both {
+                { button("Overview", View::BothClusters) }
+            } else {
+                { button("Brokers", View::Brokers) }
+                { has_flow.then(|| button("Flow", View::Flow)) }
+            }
+            { has_comparison.then(|| button("Compare", View::Compare)) }
+            { link("Topics", PageView::Topics, matches!(page, PageView::Topics | PageView::Topic { .. })) }
+            // The first hour of the course needs neither.
+            if ui.guide.explains("schema") {
+                { link("Schemas", PageView::Schemas, *page == PageView::Schemas) }
+                { link("Security", PageView::Security, *page == PageView::Security) }
+            }
+        </div>
+    }
+}
+
+fn present_button(ui: &Ui) -> Html {
+    html! {
+        <button class="button plain with-label" aria-label="Present" aria-keyshortcuts="F"
+            title="Shows only the stage, as large as possible (F)" onclick={ui.on_send(Msg::Present(true))}>
+            { icon(icons::PRESENT) }<span>{ "Present" }</span>
+        </button>
     }
 }
 
@@ -141,11 +174,12 @@ fn Actions(props: &ActionsProps) -> Html {
                 { examples_button(&ui) }
                 <Menu label="Cluster" groups={cluster_menu(&ui, props)} />
             }
+            { present_button(&ui) }
             if props.has_code || props.is_editor_open || !guide.is_limited {
-                <button class="button plain editor-toggle" data-anchor="tab:code" aria-keyshortcuts="C"
-                    aria-pressed={props.is_editor_open.to_string()}
+                <button class="button plain with-label editor-toggle" data-anchor="tab:code" aria-keyshortcuts="C"
+                    aria-label="Code" aria-pressed={props.is_editor_open.to_string()}
                     onclick={ui.on_send(Msg::ShowEditor(!props.is_editor_open))}>
-                    { icon(icons::CODE) }{ "Code" }
+                    { icon(icons::CODE) }<span>{ "Code" }</span>
                 </button>
             }
         </div>
@@ -157,7 +191,7 @@ fn task_buttons(ui: &Ui) -> Html {
     let all = [
         (Control::NewTopic, "New topic", Dialog::NewTopic),
         (Control::AddProducer, "Add producer", Dialog::NewProducer),
-        (Control::AddConsumer, "Add consumer", Dialog::NewConsumer(None)),
+        (Control::AddConsumer, "Add consumer", Dialog::NewConsumer),
         (Control::AddProcessor, "Add processor", Dialog::NewProcessor),
         (Control::AddConnector, "Add connector", Dialog::Connector(None)),
         (Control::SendDialog, "Send a record", Dialog::Send { topic: None }),
@@ -173,7 +207,6 @@ fn add_menu(ui: &Ui, props: &ActionsProps) -> Vec<Vec<MenuItem>> {
     let dialog_item =
         |control, label, icon, dialog| ui.guide.shows(control).then(|| MenuItem::new(label, icon, ui.on_open(dialog)));
     let sandbox_item = |label, icon, onclick| (!ui.guide.is_lesson).then(|| MenuItem::new(label, icon, onclick));
-    let add_share_group = ui.on_open(Dialog::NewConsumer(Some(GroupProtocol::Share)));
     let add_application = ui.on_send(Msg::Flow(FlowMsg::ShowCode(props.new_application.clone(), None)));
     let add_cluster = sandbox_item("Second cluster", icons::COPY, ui.on_open(Dialog::AddCluster));
     let groups = [
@@ -183,8 +216,7 @@ fn add_menu(ui: &Ui, props: &ActionsProps) -> Vec<Vec<MenuItem>> {
         ],
         vec![
             dialog_item(Control::AddProducer, "Producer", icons::PRODUCER, Dialog::NewProducer),
-            dialog_item(Control::AddConsumer, "Consumer", icons::CONSUMER, Dialog::NewConsumer(None)),
-            sandbox_item("Share group", icons::SPREAD, add_share_group),
+            dialog_item(Control::AddConsumer, "Consumer", icons::CONSUMER, Dialog::NewConsumer),
         ],
         vec![
             dialog_item(Control::AddProcessor, "Processor", icons::PROCESSOR, Dialog::NewProcessor),
@@ -202,19 +234,19 @@ fn add_menu(ui: &Ui, props: &ActionsProps) -> Vec<Vec<MenuItem>> {
 fn cluster_menu(ui: &Ui, props: &ActionsProps) -> Vec<Vec<MenuItem>> {
     let begin = |choice| ui.on_command(ProjectCommand::Begin(choice));
     let mut runs = vec![
-        MenuItem::new("New run with this set-up", icons::PLAY, begin(RunChoice::SameSetUp)),
+        MenuItem::new("New run with this set-up", icons::PLAY, begin(RunChoice::SameSetUp(Default::default()))),
         MenuItem::new("Reset to the start", icons::STEP_BACK, begin(RunChoice::FromStart)),
     ];
     if !props.is_sandbox && !browser::is_embedded() {
         let leave = Callback::from(|_| navigate(&Route::Sandbox, HistoryEntry::Push));
         runs.push(MenuItem::new("Discard, and go to my sandbox", icons::CLOSE, leave));
     }
-    let mut groups = vec![runs];
+    let settings = MenuItem::new("Cluster settings", icons::SLIDERS, ui.on_open(Dialog::ClusterSettings));
+    let mut groups = vec![runs, vec![settings]];
     if props.has_several_brokers {
         let spread = ui.on_command(Action::Admin(AdminAction::SpreadPartitions));
         let latency = MenuItem::new("Latency between zones", icons::SPLIT, ui.on_open(Dialog::ZoneLatency));
         let mut items = vec![
-            MenuItem::new("Assign zones", icons::SPLIT, ui.on_open(Dialog::AssignRacks)),
             MenuItem::new("Spread replicas", icons::SPREAD, spread),
             MenuItem::new("Rolling restart", icons::BROKER, ui.on_open(Dialog::RollingRestart)),
         ];
@@ -228,7 +260,10 @@ fn cluster_menu(ui: &Ui, props: &ActionsProps) -> Vec<Vec<MenuItem>> {
         ]);
     }
     if !browser::is_embedded() {
-        groups.push(vec![MenuItem::new("Export for shore serve", icons::STORAGE, ui.on_command(Command::Export))]);
+        groups.push(vec![
+            MenuItem::new("Save a picture", icons::PICTURE, present::on_save_picture(ui)),
+            MenuItem::new("Export for shore serve", icons::STORAGE, ui.on_command(Command::Export)),
+        ]);
     }
     groups
 }

@@ -83,7 +83,7 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
     let len = topics::offset_count(&partitions);
     let position_text = format!("{} of {}", text::format_number(**position), text::count(len, "offset"));
     html! {
-        <section class="browser" aria-label="Records">
+        <section class="browser card" aria-label="Records">
             if *state.selected == Selected::NONE {
                 <Tools topic={props.topic.clone()} view={View::clone(view)} {show} />
             } else {
@@ -100,7 +100,7 @@ pub fn RecordBrowser(props: &BrowserProps) -> Html {
                     value={position.to_string()} disabled={len == 0} {oninput} aria-valuetext={position_text} />
             </div>
             if let Some(error) = &loader.list.error {
-                <p class="form-error" role="alert">{ error.clone() }</p>
+                <p class="form-error tinted tone-bad" role="alert">{ error.clone() }</p>
             }
         </section>
     }
@@ -158,9 +158,9 @@ fn table(ui: &Ui, props: &BrowserProps, state: &BrowserState, height: f64) -> Ht
                         <input type="checkbox" aria-label="Select all" checked={*state.selected == Selected::ALL}
                             disabled={records.is_empty()} onchange={tick_all} />
                     </th>
+                    <th class="time-of-day">{ "Time" }<span class="wide">{ " (UTC)" }</span></th>
                     <th class="number partition">{ "Partition" }</th>
                     <th class="number offset">{ "Offset" }</th>
-                    <th class="time-of-day">{ "Time" }<span class="wide">{ " (UTC)" }</span></th>
                     <th class="key">{ "Key" }{ key_format }</th>
                     <th class="value">{ "Value" }{ value_format }</th>
                     <th class={classes!("headers", "wide", shows_errors.then_some("failures"))}>

@@ -40,7 +40,7 @@ pub fn TopicList(props: &ListProps) -> Html {
             if shown.is_empty() {
                 <p class="muted">{ screen.outage().map_or("No topics yet", Outage::text) }</p>
             } else {
-                <table class="table topic-list">
+                <table class="table of-text all-topics">
                     <thead>
                         <tr>
                             <th>{ "Topic" }</th>

@@ -59,6 +59,8 @@ pub fn RecordRow(props: &RowProps) -> Html {
     let label = format!("Record {offset} of partition {}", record.partition);
     let onfocus = props.onfocus.reform(move |_| record_id);
     let null_value = if record.key.is_some() { "null (tombstone)" } else { "null" };
+    let key_class = classes!("record-key", record.hue.map(|hue| format!("hue-{hue}")));
+    let state_tone = if record.state == BatchState::Aborted { "tone-bad" } else { "tone-warning" };
     html! {
         <tr {class} onclick={select}>
             <td class="tick" onclick={|event: MouseEvent| event.stop_propagation()}>
@@ -69,19 +71,21 @@ pub fn RecordRow(props: &RowProps) -> Html {
                         onchange={props.ontick.reform(move |_| record_id)} />
                 }
             </td>
+            <td class="mono muted time-of-day"><span class="wide">{ date }{ " " }</span>{ time_of_day }</td>
             <td class="number partition">{ record.partition }</td>
             <td class="number offset">
                 <button tabindex={tabindex(*is_tab_stop)} {onfocus} aria-label={label}>{ offset }</button>
             </td>
-            <td class="mono muted time-of-day"><span class="wide">{ date }{ " " }</span>{ time_of_day }</td>
             if let Some(marker) = marker {
                 <td class="muted" colspan="3">{ marker }</td>
             } else {
-                <td class="mono key">{ content(record.key.as_ref(), formats.key, "null") }</td>
+                <td class="mono key">
+                    <span class={key_class}>{ content(record.key.as_ref(), formats.key, "no key") }</span>
+                </td>
                 <td class="mono value">
                     if props.is_resent { <span class="tag resent">{ "sent again" }</span> }
                     if let Some((label, title)) = state {
-                        <span class="transaction-state" {title}>{ label }</span>
+                        <span class={classes!("tag", "transaction-state", state_tone)} {title}>{ label }</span>
                     }
                     { content(record.value.as_ref(), formats.value, null_value) }
                 </td>

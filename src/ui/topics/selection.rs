@@ -60,7 +60,7 @@ pub fn actions(ui: &Ui, selected: &UseStateHandle<Selected>, topic: &Rc<str>, vi
         move |_| selected.set(Selected::NONE)
     };
     html! {
-        <div class="tools selection" role="group" aria-label="Selected records">
+        <div class="tools selection row" role="group" aria-label="Selected records">
             <b role="status">{ label }</b>
             <button class="button slim primary" onclick={ui.on_open(Dialog::Resend(records.clone()))}>
                 { origin.map_or("Send again".to_owned(), |origin| format!("Send again to {origin}")) }

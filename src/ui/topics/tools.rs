@@ -13,6 +13,7 @@ use yew::prelude::*;
 use super::loader::View;
 use crate::ui::browser;
 use crate::ui::context::use_ui;
+use crate::ui::elements::filter_field;
 
 #[derive(PartialEq, Properties)]
 pub struct ToolsProps {
@@ -69,7 +70,7 @@ pub fn Tools(props: &ToolsProps) -> Html {
         Callback::from(move |_| show.emit(View { follow: !view.follow, from: SeekTarget::End, ..view.clone() }))
     };
     html! {
-        <div class="tools">
+        <div class="tools row">
             if topic.partitions.len() > 1 {
                 { partition_choice(props) }
             }
@@ -89,7 +90,7 @@ pub fn Tools(props: &ToolsProps) -> Html {
             <button class="button slim" title="Saves the committed records that match, as JSON Lines"
                 onclick={export}>{ "Export" }</button>
             if let Some(error) = &*error {
-                <p class="form-error" role="alert">{ error }</p>
+                <p class="form-error tinted tone-bad" role="alert">{ error }</p>
             }
         </div>
     }
@@ -125,8 +126,7 @@ fn filter(props: &ToolsProps) -> Html {
                     <option key={*name} value={*name} selected={view.filter.part == *part}>{ *name }</option>
                 }) }
             </select>
-            <input type="search" aria-label="Filter records" placeholder="Filter" value={view.filter.text.to_string()}
-                {oninput} />
+            { filter_field("Filter records", &view.filter.text, oninput) }
         </div>
     }
 }

@@ -322,7 +322,7 @@ async function runSample(user, { label, file, records }) {
   await button(toolbar(page), 'Code').click();
 
   await openDrawer(page, 'Records');
-  await page.getByRole('searchbox', { name: 'Find a key or value' }).fill(word);
+  await page.getByRole('searchbox', { name: 'Filter records' }).fill(word);
   const readOutcomes = async () => {
     const outcomes = await rows(page).filter({ hasText: word }).getByRole('button').allInnerTexts();
     return outcomes.map((outcome) => outcome.replace(/^(Acknowledged, after|Retried, stored once).*/, 'Acknowledged'));
@@ -352,7 +352,7 @@ async function runComparison(user) {
   await fill(page, { Time: comparison.times.at(-1), Action: 'slow-disk node=1 latency=40ms' }, 'Add');
   await waitForDialogClose(page);
   await button(page, 'Edit the end').click();
-  await fill(page, { Time: '0:35' }, 'Save');
+  await fill(page, { Time: '0:35' }, 'Change');
   await page.getByLabel('Runs of each variant').selectOption('1');
   await button(scenario(page), /^Run( again)?$/).click();
   const topics = project.topics.map((topic) => ['create-topic', `name=${topic.name}`, ...address(topic)]);

@@ -23,7 +23,7 @@ const GZIP_MAGIC = 0x1f;
 export const button = (within, name) => within.getByRole('button', { name, exact: true });
 export const scenario = (page) => page.getByRole('region', { name: 'Scenario' });
 export const follow = (page, name) =>
-  page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name, exact: true }).click();
+  page.locator('.site-nav, .view-switch').getByRole('link', { name, exact: true }).click();
 
 /** The model of a project. */
 export const newProject = (fields) => ({
@@ -108,7 +108,7 @@ export class User {
   /** Shows the stage of the tab's project. A new tab, or one whose project was deleted, may get any other project. */
   async enter(project = this.project) {
     const { page } = this;
-    if (!(await toolbar(page).isVisible())) await follow(page, 'Sandbox');
+    if (!(await page.locator('.stage-region, .compare').isVisible())) await follow(page, 'Sandbox');
     const state = page.getByRole('banner').getByText(/^(Running|Paused)$/);
     const takeOver = button(page, 'Take over');
     const start = async () => {

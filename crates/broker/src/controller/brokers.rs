@@ -370,6 +370,13 @@ impl Controller {
         end.filter(|end| end.leader_epoch == partition.leader_epoch).map_or(LogEndReport::Pending, LogEndReport::Known)
     }
 
+    /// When a broker's session expires, unless another heartbeat arrives. `None` for a fenced broker.
+    pub fn session_end(&self, broker: i32) -> Option<Instant> {
+        let is_live = self.image.live_brokers().any(|(id, _)| id == broker);
+        let session = self.sessions.get(&broker).filter(|_| is_live)?;
+        Some(session.last_contact + self.session_timeout)
+    }
+
     pub(super) fn next_expiry(&self) -> Option<Instant> {
         let live = self.image.live_brokers().filter_map(|(id, _)| self.sessions.get(&id));
         live.map(|session| session.last_contact).min().map(|contact| contact + self.session_timeout)

@@ -314,6 +314,12 @@ impl Node {
         self.phase.machines()?.controller.as_ref()?.image().partition(topic, partition)
     }
 
+    /// When the active controller fences a broker that sends no further heartbeat, by this node's clock. `None` on all
+    /// other nodes.
+    pub fn broker_session_end(&self, broker: i32) -> Option<Instant> {
+        self.phase.machines()?.controller.as_ref()?.session_end(broker)
+    }
+
     /// Whether this broker knows of a partition, wherever its replicas are.
     pub fn knows_partition(&self, topic: &str, partition: i32) -> bool {
         self.partition(topic, partition).is_some()

@@ -41,7 +41,28 @@ actions! {
     }
 }
 
+/// From this latency on, the links of a node count as a fault.
+pub const SLOW_LINK: Duration = Duration::from_millis(20);
+
+impl LinkAction {
+    /// Sets the latency of all links.
+    pub fn set_all_latencies(latency: Duration) -> Self {
+        Self::SetLatency { of: None, latency, jitter: Duration::ZERO }
+    }
+}
+
 impl Engine {
+    /// The latency of the links that have none of their own.
+    pub fn link_latency(&self) -> Duration {
+        self.links.default_latency()
+    }
+
+    /// The action that gives another cluster the same latency, unless that is the usual one or a fault.
+    pub fn latency_action(&self) -> Option<LinkAction> {
+        let latency = self.link_latency();
+        (latency != crate::links::USUAL_LATENCY && latency < SLOW_LINK).then(|| LinkAction::set_all_latencies(latency))
+    }
+
     pub fn act_on_link(&mut self, action: LinkAction) -> Result<(), ActionError> {
         self.links.has_had_faults |=
             !matches!(action, LinkAction::SetLatency { latency: Duration::ZERO, jitter: Duration::ZERO, .. });

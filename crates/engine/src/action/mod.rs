@@ -25,7 +25,7 @@ use crate::trace::EntryKind;
 use crate::world::Engine;
 
 pub use clock::{ClockAction, Speed};
-pub use link::{LinkAction, LinkEnd};
+pub use link::{LinkAction, LinkEnd, SLOW_LINK};
 pub use node::NodeAction;
 pub(crate) use restart::RollingRestart;
 pub use restart::{RestartAction, divide_among_racks};

@@ -20,6 +20,7 @@ actions! {
         /// stays down for the `downtime`.
         "rolling-restart" => All { downtime: Option<Duration> = None },
         /// Divides the brokers among these racks, with a rolling restart. Without `racks`, removes the racks.
+        /// With as many names as brokers, such as `a,b,c,a,b,c`, each broker gets the rack at its position.
         /// `selector` sets or removes the `replica.selector.class` that lets consumers fetch from followers.
         "assign-racks" => AssignRacks { racks: Vec<String> = Vec::new(), selector: Option<bool> = None },
         /// Ends a rolling restart. A broker that is stopping still starts again.
@@ -162,15 +163,17 @@ impl RollingRestart {
     }
 }
 
-/// Gives neighbouring brokers the same rack, and each rack about the same number of them.
+/// With a name for each broker, gives each broker its name. With fewer, gives neighbouring brokers the same rack, and
+/// each rack about the same number of them.
 pub fn divide_among_racks(brokers: &[i32], names: &[String]) -> Result<Vec<(i32, Option<String>)>, ActionError> {
     if names.len() > brokers.len() {
         return Err(
             format!("{} racks need at least as many brokers; add brokers, or use fewer racks", names.len()).into()
         );
     }
-    if let Some((_, name)) = names.iter().enumerate().find(|(index, name)| names[..*index].contains(name)) {
-        return Err(format!("the rack {name} is listed twice; give each rack its own name").into());
+    let repeated = names.iter().enumerate().find(|(index, name)| names[..*index].contains(name));
+    if let Some((_, name)) = repeated.filter(|_| names.len() < brokers.len()) {
+        return Err(format!("the rack {name} is listed twice; list each rack once, or one rack for each broker").into());
     }
     let rack = |index: usize| names.get(index * names.len() / brokers.len()).cloned();
     Ok(brokers.iter().enumerate().map(|(index, broker)| (*broker, rack(index))).collect())
@@ -187,7 +190,8 @@ mod tests {
             (4, "a b c", Ok("aabc")),
             (2, "", Ok("--")),
             (2, "a b c", Err("3 racks need at least as many brokers; add brokers, or use fewer racks")),
-            (3, "a b a", Err("the rack a is listed twice; give each rack its own name")),
+            (6, "a b c a b c", Ok("abcabc")),
+            (4, "a b a", Err("the rack a is listed twice; list each rack once, or one rack for each broker")),
         ];
         for (brokers, names, expected) in cases {
             let names: Vec<String> = names.split_whitespace().map(Into::into).collect();

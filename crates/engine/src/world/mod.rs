@@ -366,6 +366,12 @@ impl Engine {
         self.nodes.get(&node)?.node()
     }
 
+    /// When `controller` fences a broker that sends no further heartbeat. `None` unless it is the active controller.
+    pub fn broker_session_end(&self, controller: NodeId, broker: NodeId) -> Option<Instant> {
+        let slot = self.nodes.get(&controller)?;
+        Some(slot.clock.to_world_time(slot.node()?.broker_session_end(broker.0)?))
+    }
+
     /// All nodes that are not down.
     pub fn running_nodes(&self) -> impl Iterator<Item = &Node> {
         self.nodes.values().filter_map(NodeSlot::node)

@@ -2,8 +2,6 @@
 //!
 //! A setting applies to all producers, groups or topics that have it. A prefix limits it to one: `billing:members=6`.
 
-use std::collections::BTreeMap;
-
 use shore_broker::{
     RACK_AWARE_SELECTOR, SELECTOR_CONFIG, is_valid_broker_config, is_valid_topic_config, used_broker_configs,
     used_topic_configs,
@@ -11,7 +9,7 @@ use shore_broker::{
 use shore_sim::settings::{Kind, SETTINGS, Setting, Unit, config_value};
 use shore_sim::{
     Action, AdminAction, ClientSpec, ClusterAction, ConsumerSpec, GroupAction, GroupProtocol, ProducerSpec, Replicas,
-    SecurityAction, Value,
+    Value,
 };
 use shore_streams::Values;
 
@@ -301,13 +299,7 @@ impl Assignment {
         if !is_valid_broker_config(&self.name, &self.value) {
             return Err(self.invalid("a broker does not accept this value"));
         }
-        let mut config = match set_up.actions.first() {
-            Some(Action::Security(SecurityAction::ConfigureNodes { config })) => config.clone(),
-            _ => BTreeMap::new(),
-        };
-        config.insert(self.name.clone(), self.value.clone());
-        set_up.actions.retain(|action| !matches!(action, Action::Security(SecurityAction::ConfigureNodes { .. })));
-        set_up.actions.insert(0, Action::Security(SecurityAction::ConfigureNodes { config }));
+        set_up.set_static_config(&self.name, Some(&self.value));
         set_up.change_clusters(&|cluster| Ok(self.remove_dynamic_config(cluster))).map(drop)
     }
 

@@ -5,9 +5,9 @@ mod plot;
 use std::fmt::Write;
 
 use shore_base::Duration;
-use shore_view::message::{Chart, Charts};
+use shore_view::message::Charts;
 
-pub use self::plot::{Frame, Line, Plot};
+pub use self::plot::{Frame, Line, Plot, STYLES};
 use crate::compare::timeouts_note;
 use crate::scenario::Scenario;
 
@@ -16,7 +16,6 @@ pub const MODEL: &str = "The simulator models the network and the disks, but not
     Compare variants with it, and do not size hardware by it.";
 
 /// The page has the same classes in `www/styles/compare.css`. A picture has the light theme, like most documents.
-const STYLE: &str = include_str!("picture.css");
 const WIDTH: usize = 1_100;
 const MARGIN: usize = 28;
 const LINE_HEIGHT: usize = 20;
@@ -47,28 +46,13 @@ impl Report {
             for series in &chart.series {
                 let mut values: Vec<f32> = series.points.iter().flatten().copied().collect();
                 shore_base::SmallSort::small_sort_by(&mut values[..], f32::total_cmp);
-                let format = |value: Option<&f32>| value.map_or("none".to_owned(), |value| chart.format(*value));
+                let format = |value: Option<&f32>| value.map_or("none".to_owned(), |value| chart.unit.format(*value));
                 let name = format!("{}: {}", chart.title, series.name);
                 table.push(vec![name, format(values.get(values.len() / 2)), format(values.last())]);
             }
         }
-        let plot = |chart: &Chart| {
-            let line = |(style, series): (usize, &shore_view::message::Series)| Line {
-                label: series.name.to_string(),
-                style,
-                points: series.points.clone(),
-                band: Vec::new(),
-            };
-            Plot {
-                title: chart.title.to_string(),
-                subtitle: chart.subtitle.to_string(),
-                unit: chart.unit,
-                first_second: charts.first_second,
-                seconds_per_point: charts.seconds_per_point,
-                marks: run.steps.iter().map(|step| (step.at, step.describe())).collect(),
-                lines: chart.series.iter().enumerate().map(line).collect(),
-            }
-        };
+        let marks: Vec<_> = run.steps.iter().map(|step| (step.at, step.describe())).collect();
+        let plot = |chart| Plot { marks: marks.clone(), ..Plot::of_metric(charts, chart) };
         let [from, to] = [0, charts.point_count()].map(|point| Duration::from_micros(charts.start_micros(point)));
         let period = format!(
             "The figures are from {} to {}, with one point for each {} s.",
@@ -113,7 +97,7 @@ impl Report {
         text
     }
 
-    /// A document with its own styles.
+    /// A picture of the report. `www/styles/charts.css` has its styles.
     pub fn to_svg(&self) -> String {
         let mut picture = Picture { body: String::new(), y: MARGIN + 16 };
         picture.add_text(MARGIN, "title", &self.title);
@@ -124,12 +108,12 @@ impl Report {
             picture.add_plots(pair);
         }
         for line in self.notes.iter().flat_map(|note| wrap(note, WIDTH - 2 * MARGIN)) {
-            picture.add_text(MARGIN, "note", &line);
+            picture.add_text(MARGIN, "remark", &line);
             picture.y += LINE_HEIGHT;
         }
         let Picture { body, y: height } = picture;
         format!(
-            r#"<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{height}"><style>{STYLE}</style><rect class="paper" width="100%" height="100%"/>{body}</svg>"#
+            r#"<svg xmlns="http://www.w3.org/2000/svg" class="report plot" width="{WIDTH}" height="{height}"><rect class="paper" width="100%" height="100%"/>{body}</svg>"#
         )
     }
 }
@@ -165,11 +149,11 @@ impl Picture {
     }
 
     fn add_list(&mut self, x: usize, title: &str, rows: &[(String, String)]) {
-        self.add_text(x, "head", title);
+        self.add_text(x, "heading", title);
         self.y += LINE_HEIGHT;
         let indent = longest(rows.iter().map(|(name, _)| name)).min(WIDTH / 2);
         for (name, about) in rows {
-            self.add_text(x, "note", &shore_view::text::shorten(name, WIDTH / 2 / CHARACTER_WIDTH - GAP_CHARS));
+            self.add_text(x, "remark", &shore_view::text::shorten(name, WIDTH / 2 / CHARACTER_WIDTH - GAP_CHARS));
             for line in wrap(about, WIDTH - MARGIN - x - indent) {
                 self.add_text(x + indent, "", &line);
                 self.y += LINE_HEIGHT;
@@ -207,7 +191,7 @@ impl Picture {
                     _ => width,
                 };
                 for line in wrap(cell, room) {
-                    self.add_text(x, if index == 0 { "head" } else { "" }, &line);
+                    self.add_text(x, if index == 0 { "heading" } else { "" }, &line);
                     bottom = bottom.max(self.y);
                     self.y += LINE_HEIGHT;
                 }
@@ -225,7 +209,7 @@ impl Picture {
             let [title, subtitle] = [&plot.title, &plot.subtitle].map(|text| escape(text));
             let _ = write!(
                 self.body,
-                r#"<g transform="translate({x} {})"><text class="head">{title}<tspan class="note" dx="10">{subtitle}</tspan></text><g transform="translate(0 8)">{}</g></g>"#,
+                r#"<g transform="translate({x} {})"><text class="heading">{title}<tspan class="remark" dx="10">{subtitle}</tspan></text><g transform="translate(0 8)">{}</g></g>"#,
                 self.y,
                 plot.to_svg(width as f32, PLOT_HEIGHT as f32),
             );

@@ -1,16 +1,16 @@
-//! A line chart as SVG markup, for the page and for pictures.
+//! A line chart as SVG markup, for the Metrics tab, for Compare and for pictures. `www/styles/charts.css` has its styles.
 
 use std::fmt::Write;
 
 use shore_base::Duration;
-use shore_view::message::ChartUnit;
+use shore_view::message::{Chart, ChartUnit, Charts, Series};
 use shore_view::text;
 
 use super::escape;
 use crate::scenario::clock;
 
 /// The colours and dashes of the lines repeat after this many.
-const STYLES: usize = 4;
+pub const STYLES: usize = 4;
 const LABEL_HEIGHT: f32 = 18.0;
 /// The width of a character of a label, in pixels.
 const CHARACTER_WIDTH: f32 = 6.4;
@@ -52,6 +52,35 @@ pub struct Frame {
 }
 
 impl Plot {
+    /// One of the charts of the Metrics tab.
+    pub fn of_metric(charts: &Charts, chart: &Chart) -> Self {
+        let line = |(style, series): (usize, &Series)| Line {
+            label: series.name.to_string(),
+            style,
+            points: series.points.clone(),
+            band: Vec::new(),
+        };
+        Self {
+            title: chart.title.to_string(),
+            subtitle: chart.subtitle.to_string(),
+            unit: chart.unit,
+            first_second: charts.first_second,
+            seconds_per_point: charts.seconds_per_point,
+            marks: Vec::new(),
+            lines: chart.series.iter().enumerate().map(line).collect(),
+        }
+    }
+
+    /// An `<svg>` with only the lines, which stretches to its box. Also returns the values at its bottom and its top.
+    pub fn to_strip(&self) -> (String, [f32; 2]) {
+        const WIDTH: f32 = 1_000.0;
+        const HEIGHT: f32 = 100.0;
+        let frame = Frame { left: 0.0, right: WIDTH, top: 0.0, bottom: HEIGHT, ..self.frame(WIDTH, HEIGHT) };
+        let mut svg = format!(r#"<svg viewBox="0 0 {WIDTH} {HEIGHT}" preserveAspectRatio="none">"#);
+        self.add_lines(&mut svg, &frame);
+        (svg + "</svg>", [frame.ticks[0], frame.ticks[frame.ticks.len() - 1]])
+    }
+
     /// The axes for a plot of this size.
     pub fn frame(&self, width: f32, height: f32) -> Frame {
         let count = self.lines.iter().map(|line| line.points.len()).max().unwrap_or(0).max(1);
@@ -143,17 +172,21 @@ impl Plot {
                 add_text(&mut svg, "step-label", (x + 5.0, y), "start", &label);
             }
         }
+        self.add_lines(&mut svg, &frame);
+        self.add_labels(&mut svg, &frame);
+        svg
+    }
+
+    fn add_lines(&self, svg: &mut String, frame: &Frame) {
         for line in &self.lines {
-            let band = self.band(&frame, line);
-            let curve = self.curve(&frame, line);
+            let band = self.band(frame, line);
+            let curve = self.curve(frame, line);
             let style = line.style % STYLES;
             let _ = write!(
                 svg,
                 r#"<g class="variant-{style}"><path class="band" d="{band}"/><path class="curve" d="{curve}"/></g>"#
             );
         }
-        self.add_labels(&mut svg, &frame);
-        svg
     }
 
     fn curve(&self, frame: &Frame, line: &Line) -> String {
@@ -161,8 +194,9 @@ impl Plot {
         let mut is_drawing = false;
         for (point, value) in line.points.iter().enumerate() {
             if let Some(value) = value {
-                let command = if is_drawing { 'L' } else { 'M' };
-                let _ = write!(path, "{command}{:.1} {:.1}", frame.x(self.second_of(point)), frame.y(*value));
+                let position = format!("{:.1} {:.1}", frame.x(self.second_of(point)), frame.y(*value));
+                // A sample between two gaps must be visible too.
+                let _ = if is_drawing { write!(path, "L{position}") } else { write!(path, "M{position}h2h-2") };
             }
             is_drawing = value.is_some();
         }

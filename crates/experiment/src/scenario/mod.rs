@@ -10,6 +10,7 @@
 //! create-topic name=orders partitions=6
 //! ```
 
+mod cluster_settings;
 mod run_log;
 mod set_up;
 mod step;
@@ -19,6 +20,7 @@ use std::fmt::{self, Write};
 use shore_base::Duration;
 use shore_sim::{Action, ClusterAction, Value, parse_script};
 
+pub use self::cluster_settings::ClusterSettings;
 pub use self::run_log::RunLog;
 pub use self::set_up::{DISK_BYTES, SetUp, node_configs};
 pub use self::step::{FaultedLeaders, Step, suggestions};
@@ -56,6 +58,7 @@ impl Scenario {
         let brokers = brokers.ok_or_else(|| format!("a tab runs 1 to {MAX_BROKERS} brokers"))?;
         let end = comments(text, "End").next().map_or(Ok(DEFAULT_END), Duration::parse).map_err(String::from)?;
         let set_up = SetUp::of_actions(brokers, script.into_iter().map(|line| line.addressed).collect())?;
+        let set_up = SetUp { has_one_controller: text.contains(shore_view::capture::share::ONE_CONTROLLER), ..set_up };
         let mut scenario = Self { set_up, steps: Vec::new(), end };
         for line in comments(text, "Step") {
             let (at, action) = line.split_once(' ').unwrap_or((line, ""));

@@ -9,7 +9,7 @@ use shore_history::reload::set_rack;
 use shore_sim::layout::{Layout, base_config, on_localhost};
 use shore_sim::{
     Action, AddressedAction, AdminAction, ClientAction, ClientSpec, ClusterAction, ConnectAction, ConsumerSpec,
-    GroupAction, GroupProtocol, NodeAction, ProducerSpec, ScriptLine, SecurityAction, Side, Value, World,
+    GroupAction, GroupProtocol, LinkAction, NodeAction, ProducerSpec, ScriptLine, SecurityAction, Side, Value, World,
     format_script,
 };
 use shore_view::capture::{Observer, share};
@@ -44,6 +44,8 @@ const REPORTED_MIRROR_KEYS: [&str; 9] = [
 #[derive(Clone, Debug, PartialEq)]
 pub struct SetUp {
     pub brokers: i32,
+    /// Several brokers usually have three dedicated controllers. A single broker is always its own.
+    pub has_one_controller: bool,
     /// The actions on this cluster. The first cluster also has those on both, such as `add-cluster`.
     pub actions: Vec<Action>,
     /// The set-up of the second cluster. It is nested like the second world (docs/decisions/0005).
@@ -65,12 +67,14 @@ impl SetUp {
         actions.extend(share::content_actions(world, observer));
         // A paused consumer is a fault.
         actions.retain(|addressed| !matches!(addressed.action, Action::Client(_, ClientAction::Pause)));
-        Self::of_actions(share::broker_count(world), actions).expect("a world names only its own clusters")
+        let set_up =
+            Self::of_actions(share::broker_count(world), actions).expect("a world names only its own clusters");
+        Self { has_one_controller: share::has_one_controller(world), ..set_up }
     }
 
     /// Brokers without topics and clients.
     pub fn empty(brokers: i32) -> Self {
-        Self { brokers, actions: Vec::new(), second: None }
+        Self { brokers, has_one_controller: false, actions: Vec::new(), second: None }
     }
 
     /// Gives each cluster its actions.
@@ -135,7 +139,7 @@ impl SetUp {
 
     /// The text of a script with these actions.
     pub fn script(&self) -> String {
-        format_script(&self.lines())
+        share::controllers_comment(self.has_one_controller).to_owned() + &format_script(&self.lines())
     }
 
     /// MirrorMaker would create the topics of the second cluster itself, so that cluster is set up before it starts.
@@ -156,12 +160,17 @@ impl SetUp {
     pub fn is_same_system(&self, other: &Self) -> bool {
         let [lines, other_lines] = [self, other].map(Self::lines);
         let has_same_size = (self.brokers, lines.len()) == (other.brokers, other_lines.len());
-        has_same_size && lines.iter().all(|line| other_lines.contains(line))
+        let has_same_quorum = self.has_one_controller == other.has_one_controller;
+        has_same_size && has_same_quorum && lines.iter().all(|line| other_lines.contains(line))
     }
 
     /// How a world with this set-up begins.
     pub fn to_start(&self, cluster_id: Uuid, seed: u64, wall: WallTime) -> InitialState {
-        let mut nodes = node_configs(&Layout::new(self.brokers), cluster_id, seed);
+        let mut layout = Layout::new(self.brokers);
+        if self.has_one_controller {
+            layout.controllers.truncate(1);
+        }
+        let mut nodes = node_configs(&layout, cluster_id, seed);
         for node in &mut nodes {
             set_rack(node, &self.actions);
         }
@@ -321,6 +330,12 @@ impl SetUp {
         let mut about = text::count(self.brokers, "broker");
         let zones = self.racks().len();
         about.extend((zones > 0).then(|| format!(" in {}", text::count(zones, "zone"))));
+        about.extend(self.has_one_controller.then_some(", 1 controller"));
+        for action in &self.actions {
+            if let Action::Link(LinkAction::SetLatency { of: None, latency, .. }) = action {
+                about += &format!(", links of {}", text::duration(latency.as_micros() as u64));
+            }
+        }
         for (broker, name, value) in self.dynamic_configs().filter(|(_, name, _)| is_worth_listing(name)) {
             about += &format!(", {name}={value}");
             about.extend(broker.map(|id| format!(" on broker {id}")));

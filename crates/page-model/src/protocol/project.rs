@@ -5,6 +5,7 @@ use std::rc::Rc;
 use serde::{Deserialize, Serialize};
 use shore_experiment::compare::{Results, RunResult};
 use shore_experiment::project::RunSummary;
+use shore_experiment::scenario::ClusterSettings;
 
 /// The programs of a project and the configs of its applications, by their keys in `www/projects.js`.
 pub type EditorEntries = Vec<(String, String)>;
@@ -39,14 +40,14 @@ pub enum Origin {
 }
 
 /// Which run begins.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RunChoice {
     /// Replays a stored run up to its end.
     Stored(u32),
     /// A new run with the set-up and the faults of a stored one.
     Again(u32),
-    /// A new run with the set-up that the stage has now.
-    SameSetUp,
+    /// A new run with the set-up that the stage has now, and these changes.
+    SameSetUp(ClusterSettings),
     /// A new run that starts as the first one did.
     FromStart,
 }

@@ -3,8 +3,6 @@
 use std::fmt;
 use std::rc::Rc;
 
-use shore_sim::GroupProtocol;
-
 use shore_view::message::{ConnectorNode, RecordAddress, SchemaDraft, TableRows};
 
 use super::record_tools::RecordSet;
@@ -42,8 +40,7 @@ pub enum Dialog {
     Sql,
     InsertRow(Rc<TableRows>),
     NewProducer,
-    /// With the initial protocol, unless the group decides it.
-    NewConsumer(Option<GroupProtocol>),
+    NewConsumer,
     NewProcessor,
     /// Changes the settings of a client.
     ClientSettings {
@@ -79,7 +76,7 @@ pub enum Dialog {
     },
     /// A rule for the requests of real clients.
     NewFault,
-    AssignRacks,
+    ClusterSettings,
     ZoneLatency,
     AddCluster,
     ClusterLink,

@@ -3,6 +3,7 @@
 //! [`App`] is the whole state, and only [`App::reduce`] changes it. [`layout`] and [`summary`] compute positions and
 //! labels from it, so that the components in `src/ui` only have to write HTML.
 
+pub mod caption;
 mod challenge;
 mod client_code;
 pub mod command_line;
@@ -51,6 +52,7 @@ pub use self::terminals::{Menu, TerminalMsg, Terminals};
 pub use self::topic_choice::{Excerpt, TopicChoice, shared_prefix};
 pub use self::view::{View, ViewChoice};
 use crate::protocol::{FromWorker, LessonProgress, ProjectUpdate, SavedComparison, StartError};
+use shore_view::examples::Example;
 use shore_view::message::{
     Delta, EventEntry, Evidence, Exchange, LIVE_LOG_LENGTH, LOG_LENGTH, OutcomeFilter, Pricing, Screen, Subject,
 };
@@ -73,6 +75,10 @@ pub struct App {
     /// Only the tabs of the drawer are shown.
     pub is_drawer_closed: bool,
     pub is_editor_open: bool,
+    /// The page shows only the stage, the caption, the clock and the current task.
+    pub is_presenting: bool,
+    /// The example whose task the caption shows, until the visitor dismisses it.
+    pub example: Option<&'static Example>,
     pub topic_choice: TopicChoice,
     pub filter: Filter,
     pub terminals: Rc<Terminals>,
@@ -188,6 +194,8 @@ pub enum Msg {
     ShowTab(Tab),
     CloseDrawer,
     ShowEditor(bool),
+    Present(bool),
+    SetExample(Option<&'static Example>),
     /// Selects a topic in the list of the stage.
     ShowTopic(Rc<str>),
     TogglePin(Rc<str>),
@@ -270,6 +278,8 @@ impl App {
             Msg::CloseDrawer => next.is_drawer_closed = true,
             Msg::ShowEditor(true) => next.open_editor(),
             Msg::ShowEditor(false) => next.is_editor_open = false,
+            Msg::Present(is_presenting) => next.present(is_presenting),
+            Msg::SetExample(example) => next.example = example,
             Msg::ShowTopic(name) => next.topic_choice.selected = Some(name),
             Msg::TogglePin(name) => {
                 next.topic_choice.pinned.retain(|pinned| self.screen.topic(pinned).is_some());
@@ -297,6 +307,7 @@ impl App {
                 next.filter = Filter { outcome, topic, text: Rc::default(), ..next.filter };
             }
             Msg::ShowEvent(id) => {
+                next.show_tab(Tab::Events);
                 next.linked_event = Some(id);
                 next.filter = Filter { category: None, text: Rc::default(), ..next.filter };
             }
@@ -329,6 +340,11 @@ impl App {
             next.turn_page();
         }
         next
+    }
+
+    fn present(&mut self, is_presenting: bool) {
+        self.is_presenting = is_presenting;
+        self.selection = None;
     }
 
     fn update_flow(&mut self, message: FlowMsg) {

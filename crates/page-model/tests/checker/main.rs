@@ -4,11 +4,12 @@
 //! - `sandbox` and `broker` are the two hosts of a page: the simulator, with reloads, stored runs and rewinds, and a
 //!   broker with `--ui`. Both send their messages through the page's own state. The broker also serves `/records`.
 //! - `truth` reads the segment files, and asks the brokers as an admin client would. It uses no view and no ledger.
-//! - `invariants` has what the screen must satisfy.
+//! - `invariants` has what the screen must satisfy, and `caption` what the caption must satisfy.
 //!
 //! `SHORE_PAGE_SEEDS=100..200` chooses other seeds than those of the gate.
 
 mod broker;
+mod caption;
 mod invariants;
 mod sandbox;
 mod scenario;
@@ -119,7 +120,8 @@ fn check(host: &mut impl Host) -> Vec<String> {
     let (world, app) = host.capture();
     let screen = app.screen.clone();
     let truth = Truth::read(world, &screen);
-    let mut violations = invariants::check(&screen, &truth, &mut |query| host.query(query));
+    let mut violations = caption::check(app, world, &truth);
+    violations.extend(invariants::check(&screen, &truth, &mut |query| host.query(query)));
     violations.extend(host.check_own_views(&truth));
     violations
 }

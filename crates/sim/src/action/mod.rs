@@ -212,10 +212,10 @@ impl World {
         (!config.is_empty()).then_some(Action::Security(SecurityAction::ConfigureNodes { config }))
     }
 
-    /// The actions that give another cluster the same racks, zones and advertised addresses.
+    /// The actions that give another cluster the same racks, zones, latency and advertised addresses.
     pub fn broker_config_actions(&self) -> Vec<Action> {
         let of_brokers = self.broker_configs().into_iter().map(|(node, action)| Action::Node(node, action));
-        of_brokers.chain(self.zone_config_actions()).collect()
+        of_brokers.chain(self.zone_config_actions()).chain(self.latency_action().map(Action::Link)).collect()
     }
 }
 

@@ -3,11 +3,11 @@
 use std::rc::Rc;
 
 use shore_base::Instant;
-use shore_ledger::Metrics;
-use shore_sim::Side;
+use shore_sim::{Side, World};
 
-use super::Observer;
-use crate::message::{EventEntry, EventMark};
+use super::{Observer, ledger};
+use crate::message::{EventEntry, EventMark, Subject};
+use crate::names;
 
 /// The important events of one branch. Unlike the observer's events, they stay when the clock is rewound.
 #[derive(Clone, Debug, Default)]
@@ -31,7 +31,12 @@ impl EventMarks {
         for (side, observer) in observer.sides() {
             let ClusterMarks { marks, last_event_id } = &mut self.0[side as usize];
             let new = observer.events.iter().rev().take_while(|event| event.id > *last_event_id);
-            let new: Vec<_> = new.filter_map(|event| Some((event.id, Rc::new(mark(event)?)))).collect();
+            let is_shown = |event: &&Rc<EventEntry>| match &event.subject {
+                Subject::Topic(topic) => !is_internal(topic, observer),
+                _ => true,
+            };
+            let new: Vec<_> =
+                new.filter(is_shown).filter_map(|event| Some((event.id, Rc::new(mark(event)?)))).collect();
             marks.extend(new.into_iter().rev());
             *last_event_id = newest_event_id(observer).max(*last_event_id);
         }
@@ -65,16 +70,24 @@ fn newest_event_id(observer: &Observer) -> u64 {
     observer.events.iter().next_back().map_or(0, |event| event.id)
 }
 
-/// The records per second from `begin` to `end`, in equal buckets.
-pub fn throughput(metrics: &Metrics, begin: Instant, end: Instant) -> Vec<u32> {
+/// The records per second from `begin` to `end`, in equal buckets. Internal topics do not count.
+pub fn throughput(world: &World, observer: &Observer, begin: Instant, end: Instant) -> Vec<u32> {
+    let metrics = ledger(world).metrics();
+    let internal: Vec<_> = ledger(world).topics().filter(|topic| is_internal(topic, observer)).collect();
+    let written = |seconds| metrics.written(seconds, |topic| !internal.iter().any(|it| ***it == *topic));
     let resolution = metrics.resolution_seconds();
     let first = begin.since(Instant::ZERO).as_secs() / resolution;
     let last = end.since(Instant::ZERO).as_secs() / resolution + 1;
     let buckets = (last - first).min(MAX_BUCKETS);
     let start = |bucket: u64| (first + (last - first) * bucket / buckets) * resolution;
-    let average =
-        |bucket| metrics.written(start(bucket)..start(bucket + 1)).div_ceil(start(bucket + 1) - start(bucket));
+    let average = |bucket| written(start(bucket)..start(bucket + 1)).div_ceil(start(bucket + 1) - start(bucket));
     (0..buckets).map(|bucket| average(bucket) as u32).collect()
+}
+
+/// Whether Kafka or one of its frameworks has created the topic for itself.
+fn is_internal(topic: &str, observer: &Observer) -> bool {
+    let is_marked = observer.last_screen().topic(topic).is_some_and(|topic| topic.internal);
+    is_marked || topic.starts_with("__") || names::is_streams_topic(topic)
 }
 
 /// The mark of an event on the time bar. `None` for minor events.
@@ -94,7 +107,6 @@ mod tests {
     use shore_history::timeline::Watcher;
 
     use super::*;
-    use crate::capture::ledger;
     use crate::test_node;
 
     #[test]
@@ -124,8 +136,7 @@ mod tests {
         world.act("start-node node=1".parse().expect("an action")).expect("a valid action");
         advance(&mut world, &mut activity, 5);
 
-        let metrics = ledger(&world).metrics();
-        let throughput = throughput(metrics, Instant::ZERO, world.now());
+        let throughput = throughput(&world, &before, Instant::ZERO, world.now());
         assert_eq!(
             (throughput.len(), &throughput[5..11], &throughput[13..14]),
             (21, &[7; 6][..], &[0][..]),
@@ -138,7 +149,7 @@ mod tests {
         activity.truncate(&before);
         assert_eq!(marks(&activity), ["orders created"]);
         assert_eq!(
-            super::throughput(metrics, Instant::ZERO, Instant::from_millis(3_600_000)).len(),
+            super::throughput(&world, &before, Instant::ZERO, Instant::from_millis(3_600_000)).len(),
             MAX_BUCKETS as usize
         );
     }

@@ -2,9 +2,9 @@
 
 use std::rc::Rc;
 
-use shore_ledger::Ledger;
+use shore_ledger::{KeyHue, Ledger};
 
-use crate::message::{Batch, KeyHues, MAX_HUES, Screen};
+use crate::message::{Batch, KeyHues, MAX_HUES, Record, Screen};
 
 /// Colours the batches of a screen. Only screens that are drawn need this.
 pub fn add_to_screen(screen: &mut Screen, ledger: &Ledger) {
@@ -14,6 +14,14 @@ pub fn add_to_screen(screen: &mut Screen, ledger: &Ledger) {
             for batch in &mut partition.batches {
                 batch.hues = batch_hues(batch, &topic.name, partition.index, ledger);
             }
+        }
+    }
+}
+
+pub(super) fn add_to_records(records: &mut [Rc<Record>], topic: &str, ledger: &Ledger) {
+    for record in records {
+        if let Some(KeyHue::Known(hue)) = record.key.as_ref().map(|key| ledger.key_hue(topic, &key.bytes)) {
+            Rc::make_mut(record).hue = Some(hue);
         }
     }
 }

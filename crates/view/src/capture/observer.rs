@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use shore_base::{Instant, NodeId, SmallMap};
+use shore_broker::broker_config_default;
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::group::{GroupEvent, StateName};
 use shore_broker::txn::{TransactionState, TxnEvent};
@@ -23,8 +24,8 @@ use super::rebalance::Rebalances;
 use super::screen::{self, Errors};
 use super::security::Refusals;
 use super::{Nodes, live, share_groups};
-use crate::message::{Cause, EventEntry, EventType, Screen, Subject};
-use crate::text;
+use crate::message::{Cause, EventEntry, EventType, NodeState, Screen, Subject, Timing};
+use crate::{demo, text};
 
 /// A program that creates a client for each record must not displace all other events.
 const MAX_CONNECTIONS_PER_CHECK: usize = 2;
@@ -212,6 +213,12 @@ impl Observer {
             Rc::make_mut(topic).internal = true;
         }
         screen.counts_since_reload = self.is_restored;
+        let is_default =
+            |name| world.shared_node_configs().get(name).map(String::as_str) == broker_config_default(name);
+        screen.timing = Timing {
+            latency_micros: world.link_latency().as_micros() as u64,
+            has_kafka_timeouts: demo::SHORTENED_CONFIGS.into_iter().all(is_default),
+        };
         self.rebalances.add_to_screen(&mut screen);
         if let Some(live_ledger) = live_ledger {
             live::clients::add_to_screen(&mut screen, ledger(world), live_ledger, world.now());
@@ -219,11 +226,17 @@ impl Observer {
         self.refusals.add_to_screen(&mut screen, world);
         super::zones::add_to_screen(&mut screen, world);
         share_groups::add_to_screen(&mut screen, world, &nodes);
+        let active = screen.nodes.iter().filter(|node| node.is_active);
+        let controller = active.max_by_key(|node| node.epoch).map(|node| NodeId(node.id));
         for node in &mut screen.nodes {
             let id = NodeId(node.id);
             let node = Rc::make_mut(node);
             (node.connections, node.requests) = self.exchanges.client_load(id);
             node.down_since_micros = self.down_since.get(&id).map(|at| at.as_micros());
+            let is_down = node.state == NodeState::Down;
+            let unreachable_controller = controller.filter(|it| is_down || node.faults.cut_off.contains(&it.0));
+            let session_end = unreachable_controller.and_then(|controller| world.broker_session_end(controller, id));
+            node.session_end_micros = session_end.map(|at| at.as_micros());
         }
         for group in screen.groups.iter_mut().filter(|group| group.members.iter().any(|it| it.silence.is_some())) {
             for member in Rc::make_mut(group).members.iter_mut().map(Rc::make_mut) {

@@ -104,7 +104,11 @@ pub fn respond(id: u32, query: &Query, sources: Sources<'_>) -> FromCluster {
             }
         }
         // Without the topic, there are no records either.
-        Query::Records(query) => Details::Records(records::read(query, world, &nodes(), recovered).unwrap_or_default()),
+        Query::Records(query) => {
+            let mut page = records::read(query, world, &nodes(), recovered).unwrap_or_default();
+            super::key_hues::add_to_records(&mut page.records, &query.topic, super::ledger(world));
+            Details::Records(page)
+        }
         Query::WholeRecords(query) => {
             Details::Records(records::read_whole(query, world, &observer.nodes(world), recovered).unwrap_or_default())
         }

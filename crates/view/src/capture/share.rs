@@ -21,7 +21,8 @@ const MIN_IN_SYNC: &str = "min.insync.replicas";
 /// Writes the script for a world. Its first line states its length, for [`is_truncated`].
 pub fn script(world: &World, observer: &Observer) -> String {
     let racks = world.broker_config_actions();
-    let start = if racks.is_empty() { Duration::ZERO } else { RESTART_TIME };
+    let restarts_brokers = racks.iter().any(|action| matches!(action, Action::Node(..)));
+    let start = if restarts_brokers { RESTART_TIME } else { Duration::ZERO };
     let of_nodes = world.node_config_action().into_iter().chain(racks);
     let mut lines: Vec<_> = of_nodes.map(|action| ScriptLine::new(Duration::ZERO, action)).collect();
     lines.extend(content_actions(world, observer).into_iter().map(|addressed| ScriptLine { at: start, addressed }));
@@ -29,8 +30,20 @@ pub fn script(world: &World, observer: &Observer) -> String {
         let faults = fault_actions(own).into_iter().map(|action| world.address_to(side, action));
         lines.extend(faults.map(|addressed| ScriptLine { at: start + FAULT_DELAY, addressed }));
     }
-    let script = format_script(&lines);
+    let script = controllers_comment(has_one_controller(world)).to_owned() + &format_script(&lines);
     format!("# {} bytes\n{script}", script.len())
+}
+
+/// The line of a script that asks for one dedicated controller instead of three.
+pub const ONE_CONTROLLER: &str = "# Controllers: 1\n";
+
+pub fn controllers_comment(has_one_controller: bool) -> &'static str {
+    if has_one_controller { ONE_CONTROLLER } else { "" }
+}
+
+/// Whether the cluster has exactly one dedicated controller.
+pub fn has_one_controller(world: &World) -> bool {
+    world.node_snapshots().iter().filter(|node| !node.is_broker).count() == 1
 }
 
 /// The brokers that a cluster needs for [`script`] and [`content_actions`].

@@ -124,7 +124,9 @@ impl ScreenUpdates {
         next.terminals = world.shell().views().into_iter().map(Rc::new).collect();
         if self.hides_faults {
             for node in &mut next.nodes {
-                Rc::make_mut(node).faults = Faults::default();
+                let node = Rc::make_mut(node);
+                node.faults = Faults::default();
+                node.session_end_micros = None;
             }
             Rc::make_mut(&mut next.history).marks.clear();
         }
@@ -170,8 +172,9 @@ fn count_findings(screen: &mut Screen, findings: &[Finding]) {
 
 /// Keeps only what the logs of a real cluster would say.
 fn keep_logged_events(events: &mut Vec<EventEntry>) {
-    use EventType::{ClientCrashed, FaultCleared, FaultSet, Killed};
-    events.retain(|event| !matches!(event.kind, FaultSet { .. } | FaultCleared { .. } | ClientCrashed | Killed));
+    use EventType::{ClientCrashed, ClientStopped, ConsumerAdded, FaultCleared, FaultSet, Killed};
+    events.retain(|event| !matches!(event.kind, FaultSet { .. } | FaultCleared { .. } | Killed));
+    events.retain(|event| !matches!(event.kind, ClientCrashed | ClientStopped | ConsumerAdded));
     for event in events {
         event.cause = None;
     }

@@ -21,6 +21,7 @@ pub struct Delta {
     pub nodes: Option<ListDelta<Node>>,
     pub zones: Option<Vec<super::Zone>>,
     pub has_replica_selector: bool,
+    pub timing: super::Timing,
     pub clusters: Option<Option<Rc<super::Clusters>>>,
     pub topics: Option<Vec<TopicChange>>,
     pub producers: Option<ListDelta<Producer>>,
@@ -53,6 +54,7 @@ impl Screen {
             nodes: ListDelta::between(&self.nodes, &next.nodes),
             zones: (self.zones != next.zones).then(|| next.zones.clone()),
             has_replica_selector: next.has_replica_selector,
+            timing: next.timing,
             clusters: (self.clusters != next.clusters).then(|| next.clusters.clone()),
             topics: TopicChange::between(&self.topics, &next.topics),
             producers: ListDelta::between(&self.producers, &next.producers),
@@ -86,6 +88,7 @@ impl Screen {
             self.nodes = nodes.apply_to(&self.nodes);
         }
         self.has_replica_selector = delta.has_replica_selector;
+        self.timing = delta.timing;
         if let Some(zones) = delta.zones {
             self.zones = zones;
         }

@@ -39,21 +39,15 @@ impl EventEntry {
         }
     }
 
-    /// Whether screen readers announce the event.
-    pub fn is_important(&self) -> bool {
-        self.mark().is_some() || matches!(self.kind, EventType::GenerationBegan | EventType::MemberRemoved { .. })
-    }
-
     /// The label on the time bar, after the subject, and the name of its colour. `None` for minor events.
     pub fn mark(&self) -> Option<(&'static str, &'static str)> {
         Some(match self.kind {
-            _ if matches!(&self.subject, Subject::Topic(name) if name.starts_with("__")) => return None,
             EventType::FaultSet { .. } => ("fault injected", "error"),
             EventType::FaultCleared { .. } => ("fault cleared", "good"),
             EventType::FailedOver => ("fails over", "error"),
             EventType::Reloaded => ("reloaded", "admin"),
             EventType::ClientConnected => ("connected", "produce"),
-            EventType::ClientCrashed => ("crashed", "error"),
+            EventType::ClientCrashed => ("killed", "error"),
             EventType::Killed => ("killed", "error"),
             EventType::Stopped => ("stopped", "error"),
             EventType::Started => ("started", "good"),
@@ -91,6 +85,8 @@ pub enum EventType {
     Reloaded,
     FailedOver,
     ClientConnected,
+    ConsumerAdded,
+    ClientStopped,
     ClientCrashed,
     Killed,
     ShutdownRequested,

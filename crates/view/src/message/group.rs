@@ -201,7 +201,7 @@ pub struct Silence {
 impl Silence {
     /// The warning on the member's card.
     pub fn text(self) -> String {
-        let cause = self.seconds.map_or("Process ended".to_owned(), |seconds| format!("Crashed {seconds} s ago"));
+        let cause = self.seconds.map_or("Process ended".to_owned(), |seconds| format!("Killed {seconds} s ago"));
         format!("{cause}. Stays a member until its session timeout of {} s", self.session_timeout_seconds)
     }
 }

@@ -6,6 +6,8 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::text;
+
 /// The topic and the time range of the charts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MetricsQuery {
@@ -83,6 +85,18 @@ pub enum ChartUnit {
     Bytes,
     /// Drawn on a logarithmic axis.
     Millis,
+}
+
+impl ChartUnit {
+    /// A value as text, with this unit.
+    pub fn format(self, value: f32) -> String {
+        match self {
+            Self::Count if value < 10.0 && value.fract() != 0.0 => format!("{value:.1}"),
+            Self::Count => text::format_number(value.round() as i64),
+            Self::Bytes => text::size(value as u64),
+            Self::Millis => text::duration((value * 1_000.0).round() as u64),
+        }
+    }
 }
 
 /// One line of a chart.

@@ -10,7 +10,6 @@
 //! Unix time. Both sides come from the same build, so the [encoding](encode) has no version.
 
 mod application;
-mod chart_axis;
 mod clusters;
 mod connect;
 pub mod dead_letter;
@@ -82,7 +81,7 @@ pub use self::schemas::{
     ByteLayout, Conversion, DiffLine, FieldBytes, RegistryCard, RejectedChange, Samples, SchemaChoice, SchemaDraft,
     SchemaFormat, SchemaPage, SchemaQuery, SchemaType, SubjectDetails, Verdict, VersionSummary,
 };
-pub use self::screen::{BackgroundTasks, Clock, Outage, Screen, Storage};
+pub use self::screen::{BackgroundTasks, Clock, Outage, Screen, Storage, Timing};
 pub use self::security::{
     AclRow, AclStatus, ClientAccess, ClientListener, ListenerRow, NeededAcl, QuotaRow, SecurityPage, UserRow,
 };

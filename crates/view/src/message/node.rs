@@ -24,6 +24,8 @@ pub struct Node {
     /// The broker is fenced, for example after missed heartbeats or a shutdown, or it has not registered yet.
     pub is_fenced: bool,
     pub down_since_micros: Option<u64>,
+    /// When the active controller will fence this broker. Set only while its heartbeats cannot arrive.
+    pub session_end_micros: Option<u64>,
     /// The open connections of clients.
     pub connections: u32,
     /// The number of requests that the node has received from clients.

@@ -121,6 +121,8 @@ pub struct Record {
     /// In milliseconds since 1970.
     pub timestamp: i64,
     pub key: Option<Content>,
+    /// The colour of the key. Only the pages of a list have it.
+    pub hue: Option<u8>,
     pub value: Option<Content>,
     pub headers: Vec<(Content, Option<Content>)>,
     pub state: BatchState,

@@ -29,6 +29,7 @@ pub struct Screen {
     pub zones: Vec<super::Zone>,
     /// Whether the brokers send consumers to followers in their zones.
     pub has_replica_selector: bool,
+    pub timing: Timing,
     /// `None` without a second cluster.
     pub clusters: Option<Rc<super::Clusters>>,
     pub topics: Vec<Rc<Topic>>,
@@ -165,6 +166,15 @@ impl Screen {
     pub fn partition(&self, topic: &str, index: i32) -> Option<&Rc<Partition>> {
         self.topic(topic)?.partitions.iter().find(|partition| partition.index == index)
     }
+}
+
+/// The settings of a cluster that decide how long things take.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Timing {
+    /// The time that a message needs over a link without a fault.
+    pub latency_micros: u64,
+    /// The cluster uses Kafka's defaults instead of the page's short timeouts.
+    pub has_kafka_timeouts: bool,
 }
 
 /// Why no broker serves clients.

@@ -34,7 +34,7 @@ use shore_sim::pace::Pace;
 use shore_sim::{Action, ActionId, ActorEvent, ClockAction, Event, EventKind, Side, Speed, World};
 use shore_view::capture::history::{EventMarks, throughput};
 use shore_view::capture::records::RecoveredLogs;
-use shore_view::capture::{ScreenUpdates, ledger, queries};
+use shore_view::capture::{ScreenUpdates, queries};
 use shore_view::message::{BackgroundTasks, Branch, ErrorText, History, Query, Storage};
 use shore_wasm_storage::browser::{now_micros, reserve_memory};
 use talc::wasm::{WasmDynamicTalc, new_wasm_dynamic_allocator};
@@ -289,6 +289,10 @@ impl Cluster {
             inner.advance_time();
             for (id, command) in std::mem::take(&mut inner.commands) {
                 inner.execute(id, command);
+            }
+            if inner.is_paused && inner.timeline.is_at_end() {
+                let events = inner.timeline.flush_events();
+                inner.handle_events(&events, true);
             }
             inner.apply_terminal_output();
             inner.remove_ended_programs();
@@ -596,7 +600,12 @@ impl Inner {
             is_at_end: timeline.is_at_end(),
             branch,
             branches: timeline.branches().into_iter().map(summary).collect(),
-            throughput: throughput(ledger(timeline.last_world().side(self.side())).metrics(), begin, end),
+            throughput: throughput(
+                timeline.last_world().side(self.side()),
+                timeline.last_watcher().observer.side(self.side()),
+                begin,
+                end,
+            ),
             marks: self.marks.get(&branch).map(|marks| marks.newest(self.side())).unwrap_or_default(),
         }
     }

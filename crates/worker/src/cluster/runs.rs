@@ -152,7 +152,9 @@ impl Inner {
                 let end = if actions.is_empty() { Instant::ZERO } else { Instant::ZERO + end };
                 Recording::of_actions(start::initial_state_of(&set_up), actions, end, end)
             }
-            RunChoice::SameSetUp => Recording::of_initial_state(start::initial_state_of(&self.shown_set_up())),
+            RunChoice::SameSetUp(ref settings) => {
+                Recording::of_initial_state(start::initial_state_of(&self.shown_set_up().with_settings(settings)?))
+            }
             RunChoice::FromStart => Recording::of_initial_state(
                 self.journal.first_initial_state().map_or_else(start::demo_initial_state, start::renewed),
             ),
@@ -163,7 +165,8 @@ impl Inner {
         }
         let started = start::start_world(recording.initial_state.clone())?;
         let stored = if let RunChoice::Stored(run) = choice { Some(run) } else { None };
-        self.next_run = Some(NextRun { started, recording, stored, is_from_set_up: choice == RunChoice::SameSetUp });
+        let is_from_set_up = matches!(choice, RunChoice::SameSetUp(_));
+        self.next_run = Some(NextRun { started, recording, stored, is_from_set_up });
         Ok(None)
     }
 

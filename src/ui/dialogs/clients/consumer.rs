@@ -26,7 +26,7 @@ use crate::ui::elements::suggestion;
 pub struct ConsumerProps {
     pub topics: Vec<Rc<str>>,
     pub groups: Vec<ExistingGroup>,
-    pub protocol: Option<GroupProtocol>,
+    pub has_kafka_timeouts: bool,
 }
 
 /// What a new member has to know about a group.
@@ -85,12 +85,14 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
         _ => None,
     });
     let ui = use_ui();
-    let chosen_protocol = use_state_eq(|| props.protocol);
+    let chosen_protocol = use_state_eq(|| None);
     let typed_group = use_state_eq(|| None::<String>);
     let inherits_from = use_mut_ref(Rc::<str>::default);
-    let suggested = || demo::consumer("", &suggest_group(&props.groups, *chosen_protocol), "");
+    let suggested = || {
+        let group = suggest_group(&props.groups, *chosen_protocol);
+        if props.has_kafka_timeouts { ConsumerSpec::new("", &group, "") } else { demo::consumer("", &group, "") }
+    };
     let mut defaults = (*preset).clone().unwrap_or_else(suggested);
-    defaults.protocol = props.protocol.unwrap_or(defaults.protocol);
     let group = (*typed_group).clone().unwrap_or_else(|| defaults.group.clone());
     let follows_lesson = preset.is_some() && group == defaults.group;
     let existing = props.groups.iter().find(|existing| *existing.id == *group.trim());
@@ -166,7 +168,7 @@ pub fn AddConsumer(props: &ConsumerProps) -> Html {
                 </div>
             }] }</div>
             if is_wrong_kind {
-                <p class="form-error" role="alert">
+                <p class="form-error tinted tone-bad" role="alert">
                     { "Share consumers and other consumers cannot be in the same group. Enter another group." }
                 </p>
             }
@@ -205,9 +207,9 @@ pub fn GroupSettings(props: &GroupSettingsProps) -> Html {
     };
     let has_differences = props.members.iter().any(|member| member.for_member("") != spec.for_member(""));
     html! {
-        <Frame title={format!("Settings of the group {}", spec.group)} action="Apply" {onsubmit}>
+        <Frame title={format!("Settings of the group {}", spec.group)} action="Change" {onsubmit}>
             if let Some(other) = props.members.iter().find(|member| member.topics != spec.topics) {
-                <p class="form-error" role="alert">
+                <p class="form-error tinted tone-bad" role="alert">
                     { format!("{} subscribes to {}. ", other.name, other.topics.join(", ")) }
                     { format!("After Apply, it subscribes to {}. ", spec.topics.join(", ")) }
                     { "To keep its topics, change the settings of each member instead." }

@@ -152,13 +152,14 @@ pub(super) fn read_producer(form: &Form, old: &ProducerSpec) -> Option<ProducerS
 }
 
 #[derive(PartialEq, Properties)]
-pub struct TopicsProps {
+pub struct ProcessorProps {
     pub topics: Vec<Rc<str>>,
+    pub has_kafka_timeouts: bool,
 }
 
 /// A processor is a group member that writes what it reads to another topic, in transactions.
 #[component]
-pub fn AddProcessor(props: &TopicsProps) -> Html {
+pub fn AddProcessor(props: &ProcessorProps) -> Html {
     let preset = use_preset(|action| match action {
         Action::Add(ClientSpec::Processor(spec)) => Some(spec.clone()),
         _ => None,
@@ -172,13 +173,14 @@ pub fn AddProcessor(props: &TopicsProps) -> Html {
     let pace =
         Some(defaults.records_per_second).filter(|pace| *pace > 0).map_or(String::new(), |pace| pace.to_string());
     let name = defaults.name.clone();
+    let has_kafka_timeouts = props.has_kafka_timeouts;
     let field = |name| setting_field(&defaults.clone().into(), name);
     let onsubmit = OnSubmit::from(move |form: Form| {
-        let processor = ProcessorSpec {
-            records_per_second: form.text("pace").parse().unwrap_or(0),
-            session_timeout: demo::SESSION_TIMEOUT,
-            ..ProcessorSpec::new(&name, "group", &form.text("from"), &form.text("to"))
-        };
+        let mut processor = ProcessorSpec::new(&name, "group", &form.text("from"), &form.text("to"));
+        processor.records_per_second = form.text("pace").parse().unwrap_or(0);
+        if !has_kafka_timeouts {
+            processor.session_timeout = demo::SESSION_TIMEOUT;
+        }
         Some(Action::Add(read_settings(&form, processor.into())?).into())
     });
     html! {

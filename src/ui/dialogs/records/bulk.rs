@@ -81,7 +81,7 @@ pub fn Resend(ResendProps { topics, records: set, resent, is_paused }: &ResendPr
                 </select>
             </label>
             if repeated > 0 {
-                <label class="group form-warning">
+                <label class="group form-warning tinted tone-warning">
                     <input type="checkbox" checked={*repeats} onchange={on_toggle(&repeats)} />
                     { format!("Include {} that you have already sent again", text::count(repeated, "record")) }
                 </label>
@@ -209,7 +209,7 @@ pub fn Import(ImportProps { topic, is_paused }: &ImportProps) -> Html {
             if has_partitions {
                 { checkbox("partitions", "Keep the partitions of the file", true) }
             } else if let Some(last) = last_partition {
-                <p class="form-warning">
+                <p class="form-warning tinted tone-warning">
                     { format!("The topic lacks partition {last} of the file, so the keys will choose the partitions.") }
                 </p>
             }

@@ -209,7 +209,7 @@ impl Content {
         let error = self.encoded.as_ref().and_then(|encoded| encoded.as_ref().err());
         html! {
             if let Some(error) = error.filter(|_| is_shown && !self.is_null_key()) {
-                <p class="form-error" role="alert">{ format!("The {part} is invalid: {error}") }</p>
+                <p class="form-error tinted tone-bad" role="alert">{ format!("The {part} is invalid: {error}") }</p>
             }
         }
     }
@@ -292,7 +292,7 @@ fn field_table(fields: &[(String, String)]) -> Html {
     html! {
         if !fields.is_empty() {
             <div class="schema-fields" tabindex="0" role="region" aria-label="Fields of the schema">
-                <table class="table">
+                <table class="table of-text">
                     { table_head(&["Field", "Type"]) }
                     <tbody>{ for fields.iter().map(row) }</tbody>
                 </table>

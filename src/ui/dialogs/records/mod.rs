@@ -87,7 +87,7 @@ pub fn DeleteRecords(props: &DeleteRecordsProps) -> Html {
             </label>
             <input type="range" aria-label="Delete before offset" min={partition.log_start.to_string()}
                 max={partition.high_watermark.to_string()} value={offset.to_string()} {oninput} />
-            <p class="ends-of-range small muted">
+            <p class="ends-of-range small muted row">
                 <span>{ format!("log start {}", text::format_number(partition.log_start)) }</span>
                 <span>{ format!("high watermark {}", text::format_number(partition.high_watermark)) }</span>
             </p>
@@ -99,7 +99,7 @@ pub fn DeleteRecords(props: &DeleteRecordsProps) -> Html {
 pub fn stack_trace(trace: &Rc<str>) -> Html {
     html! {
         <Frame title="Stack trace" wide=true>
-            <pre class="content stack-trace" tabindex="0" aria-label="Stack trace">{ trace.clone() }</pre>
+            <pre class="content stack-trace code-block" tabindex="0" aria-label="Stack trace">{ trace.clone() }</pre>
             <div class="group"><super::CopyButton label="Copy" text={trace.to_string()} /></div>
         </Frame>
     }

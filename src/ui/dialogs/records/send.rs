@@ -99,7 +99,7 @@ pub fn SendRecord(props: &SendProps) -> Html {
                     { key.key_field(has_formats) }
                     { value.value_field(*is_tombstone) }
                     if let Some(subject) = ignored {
-                        <p class="form-warning" role="status">
+                        <p class="form-warning tinted tone-warning" role="status">
                             { format!("This record does not use the subject {subject}, so its consumers may fail.") }
                         </p>
                     }

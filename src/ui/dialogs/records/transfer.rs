@@ -104,7 +104,7 @@ impl Transfer {
     pub fn status(&self, is_paused: bool) -> Html {
         match &*self.phase {
             Phase::Idle => Html::default(),
-            Phase::Failed(error) => html! { <p class="form-error" role="alert">{ error }</p> },
+            Phase::Failed(error) => html! { <p class="form-error tinted tone-bad" role="alert">{ error }</p> },
             Phase::Working(activity, done, total) => html! {
                 <div class="transfer">
                     <p class="small muted">

@@ -96,7 +96,7 @@ fn pane_header(ui: &Ui, props: &PanesProps, view: &TerminalView, numbers: &[u32]
         let running = props.view(number).running.clone();
         let name = running.as_deref().map_or("shell", |name| name.trim_start_matches("kafka-").trim_end_matches(".sh"));
         html! {
-            <button key={number} aria-pressed={(number == shown).to_string()}
+            <button key={number} class="option" aria-pressed={(number == shown).to_string()}
                 aria-label={format!("Terminal {number}: {name}")} onclick={on_message(ui, TerminalMsg::Select(number))}>
                 if running.is_some() { <i class="dot on"></i> }
                 { name }
@@ -126,7 +126,7 @@ fn pane_header(ui: &Ui, props: &PanesProps, view: &TerminalView, numbers: &[u32]
     let is_only_pane = numbers.len() == all.len();
     html! {
         <header>
-            <div class="pane-tabs" role="group" aria-label="Terminals">{ for numbers.iter().map(tab) }</div>
+            <div class="terminal-tabs" role="group" aria-label="Terminals">{ for numbers.iter().map(tab) }</div>
             { open(shown, "New terminal", icons::PLUS) }
             <span class="push"></span>
             if view.running.is_some() {

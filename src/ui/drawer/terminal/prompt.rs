@@ -117,7 +117,7 @@ pub fn Prompt(props: &PromptProps) -> Html {
                 </div>
             </div>
             if let Some(menu) = &props.menu {
-                <div class="completion" onmousedown={keep_focus.clone()}>
+                <div class="completion floating" onmousedown={keep_focus.clone()}>
                     { completions(ui, menu, &chosen) }
                     <p>{ "Arrow keys choose, Tab inserts, Esc closes." }</p>
                 </div>

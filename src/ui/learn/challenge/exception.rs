@@ -19,9 +19,11 @@ pub fn notice(ui: &Ui, state: &ChallengeState, test: &TestState) -> Option<Html>
         editor::show_error(line, true);
     });
     Some(html! {
-        <div class="exception" role="group" aria-label="Exception">
-            <code>{ &exception.text }</code>
-            <button disabled={state.is_test_outdated()} {onclick}>{ format!("{file}, line {line}") }</button>
+        <div class="exception tinted tone-bad row" role="group" aria-label="Exception">
+            <code class="clamped">{ &exception.text }</code>
+            <button class="inline-link" disabled={state.is_test_outdated()} {onclick}>
+                { format!("{file}, line {line}") }
+            </button>
             <p>{ format!("Your program raised an exception here in {runs}.") }</p>
         </div>
     })

@@ -103,7 +103,7 @@ pub fn ChallengeColumn(props: &Props) -> Html {
                 <h2>{ &header.title }</h2>
                 <p class="question muted">{ &header.question }</p>
             </header>
-            <div key={state.shows_explanation.to_string()} class="lesson-body" tabindex="0" role="group"
+            <div key={state.shows_explanation.to_string()} class="lesson-body stack" tabindex="0" role="group"
                 aria-label="Text">
                 if state.shows_explanation {
                     { solved::explanation(state) }
@@ -170,7 +170,7 @@ fn problem(ui: &Ui, state: &ChallengeState) -> Html {
     };
     html! {
         <>
-            <div class={classes!("results", state.is_test_outdated().then_some("outdated"))}>
+            <div class={classes!("results", "stack", state.is_test_outdated().then_some("outdated"))}>
                 { exception::notice(ui, state, test) }
                 { guarantees(state) }
                 { runs::results(ui, state, test) }

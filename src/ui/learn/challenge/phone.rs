@@ -16,7 +16,7 @@ pub fn pane_tabs(ui: &Ui, app: &App) -> Html {
         view_button(ui, pane.name(), pane == challenge.pane, Msg::Challenge(ChallengeMsg::ShowPane(pane)))
     };
     html! {
-        <nav class="pane-tabs" aria-label="Parts of the challenge">
+        <nav class="tabs pane-tabs" aria-label="Parts of the challenge">
             { tab(ChallengePane::Task) }
             { tab(ChallengePane::Cluster) }
             { app.has_code().then(|| tab(ChallengePane::Code)) }
@@ -36,5 +36,5 @@ pub fn cluster_summary(screen: &Screen) -> Html {
     ];
     let column = |items: Vec<Html>| html! { <>{ icon(icons::CHEVRON_RIGHT) }<div>{ for items }</div></> };
     let columns = columns.into_iter().filter(|items| !items.is_empty()).map(column);
-    html! { <div class="cluster-summary">{ for columns }</div> }
+    html! { <div class="cluster-summary group">{ for columns }</div> }
 }

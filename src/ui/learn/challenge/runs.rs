@@ -37,7 +37,7 @@ pub fn results(ui: &Ui, state: &ChallengeState, test: &TestState) -> Html {
                 <div role="toolbar" aria-label="Runs">{ for (1..=RUNS).map(|number| cell(ui, state, number)) }</div>
             </div>
             if let Some(reason) = &test.error {
-                <p class="form-error" role="alert">{ format!("The test could not finish: {reason}.") }</p>
+                <p class="form-error tinted tone-bad" role="alert">{ format!("The test could not finish: {reason}.") }</p>
             }
             { state.run(state.selected_run).map(|run| report(ui, run, state.open_run == Some(run.number))) }
         </>
@@ -91,7 +91,7 @@ fn report(ui: &Ui, run: &Rc<RunReport>, is_open: bool) -> Html {
     verdicts.dedup();
     let toggle = on_open(ui, (!is_open).then_some(run));
     html! {
-        <div class="run-report" role="group" aria-label="Report">
+        <div class="run-report stack" role="group" aria-label="Report">
             <h3>{ format!("Run {} ", run.number) }<small>{ summary }</small></h3>
             if run.steps.is_empty() {
                 <p class="muted">{ "This run had no faults." }</p>
@@ -116,7 +116,7 @@ pub fn step(ui: &Ui, step: &RunStep, is_open: bool) -> Html {
     html! {
         <li class={classes!((step.kind == StepKind::BrokenGuarantee).then_some("broken"))}>
             if is_open {
-                <button title="Go to this time" onclick={seek}>{ time }</button>
+                <button class="inline-link" title="Go to this time" onclick={seek}>{ time }</button>
             } else {
                 <time>{ time }</time>
             }
@@ -141,7 +141,7 @@ pub fn replay_banner(ui: &Ui, state: &ChallengeState, screen: &Screen) -> Html {
         }
     };
     html! {
-        <section class="banner run-banner" aria-label="Replay" onkeydown={close_on_escape(ui, state)}>
+        <section class="banner run-banner row" aria-label="Replay" onkeydown={close_on_escape(ui, state)}>
             <button class="button slim" onclick={on_open(ui, None)}>{ "Back to my set-up" }</button>
             <p role="status">
                 <b>{ format!("Replay of run {number}") }</b>

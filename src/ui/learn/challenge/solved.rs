@@ -41,7 +41,7 @@ pub fn explanation(state: &ChallengeState) -> Html {
                 </table>
             }
             if let Some(reason) = &reference.error {
-                <p class="form-error">{ format!("The reference could not be tested: {reason}.") }</p>
+                <p class="form-error tinted tone-bad">{ format!("The reference could not be tested: {reason}.") }</p>
             }
             <div class="prose"><Markdown text={state.text.explanation.clone()} /></div>
             <details class="more-settings">

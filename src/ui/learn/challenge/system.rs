@@ -22,7 +22,7 @@ pub fn system_card(ui: &Ui, app: &App, start: &Start) -> Option<Html> {
         Callback::from(move |_| link.restart(start.clone()))
     };
     Some(html! {
-        <section class="outside-system" aria-label="Outside system">
+        <section class="outside-system card" aria-label="Outside system">
             <header>
                 <b>{ name.clone() }</b><small>{ "outside Kafka" }</small>
                 <button class="button plain slim" hidden={is_replay} onclick={restart}

@@ -44,7 +44,7 @@ fn broker(ui: &Ui, props: &ClusterProps, node: &Rc<Node>, layouts: &[TopicLayout
     let offers_spreading = is_unused && !layouts.is_empty() && !ui.guide.is_limited;
     let content = html! {
         if offers_spreading {
-            <p class="spread-hint">
+            <p class="spread-hint row">
                 { "No partitions yet." }
                 <button class="button slim" onclick={ui.on_command(Action::Admin(AdminAction::SpreadPartitions))}>
                     { "Spread partitions over all brokers" }
@@ -88,16 +88,13 @@ pub fn broker_card(ui: &Ui, props: &ClusterProps, node: &Node, class: Classes, c
                 if !status_text.is_empty() {
                     <p class="state">{ status_text }</p>
                 }
-                if is_down {
+                // Kill and Start are one element, which therefore keeps the focus.
+                <div class="group">
                     { power_button(ui, node) }
-                } else {
-                    <div class="group">
-                        { power_button(ui, node) }
-                        if ui.guide.shows(Control::Faults) {
-                            <FaultMenus ..FaultProps::new(node, &props.screen, true) />
-                        }
-                    </div>
-                }
+                    if !is_down && ui.guide.shows(Control::Faults) {
+                        <FaultMenus ..FaultProps::new(node, &props.screen, true) />
+                    }
+                </div>
             </div>
             { content }
         </article>

@@ -9,30 +9,30 @@ use yew::prelude::*;
 use super::ClusterProps;
 use super::layout::TopicLayout;
 
-/// The room that the label of a high watermark needs before its line.
-const WATERMARK_LABEL_WIDTH: f64 = 150.0;
-/// After its line, the label can also use the gap between the columns.
-const WATERMARK_LABEL_WIDTH_AFTER: f64 = 100.0;
-
-/// Narrower columns have no room for the label before the offset.
-const SHORT_WIDTH: f64 = 170.0;
+/// The room that a digit of a high watermark needs, and the room around all its digits.
+const DIGIT_WIDTH: f64 = 7.0;
+const OFFSET_MARGIN: f64 = 26.0;
 
 /// The high watermarks below the last broker.
-pub fn high_watermarks<'a>(layout: &'a TopicLayout<'_>) -> impl Iterator<Item = Html> + 'a {
-    let partitions = layout.topic.partitions.iter().zip(&layout.tapes).enumerate();
-    partitions.filter(|_| layout.columns.detail == Detail::Full).map(|(column, (partition, tape))| {
-        let right = tape.width - tape.x_of(partition.high_watermark);
-        // At the left end there is no room for the label before the line.
-        let is_left = layout.columns.width - right < WATERMARK_LABEL_WIDTH;
-        let reaches_next_column = is_left && right < WATERMARK_LABEL_WIDTH_AFTER;
-        let label = if layout.columns.width < SHORT_WIDTH || reaches_next_column { "" } else { "high watermark " };
-        html! {
-            <p key={format!("{}-{}", layout.topic.name, partition.index)} class={classes!(is_left.then_some("left"))}
-                style={format!("grid-column:{};--line:{right:.1}px", layout.line + column)}>
-                <span>{ label }<b>{ text::format_number(partition.high_watermark) }</b></span>
-            </p>
+pub fn high_watermarks(layouts: &[TopicLayout<'_>]) -> Html {
+    let mut offsets = Vec::new();
+    for layout in layouts {
+        for (column, (partition, tape)) in layout.topic.partitions.iter().zip(&layout.tapes).enumerate() {
+            let offset = text::format_number(partition.high_watermark);
+            let right = tape.width - tape.x_of(partition.high_watermark);
+            // At the left end there is no room for the offset before the line.
+            let is_left = layout.columns.width - right < OFFSET_MARGIN + DIGIT_WIDTH * offset.len() as f64;
+            let class = classes!(layout.columns.detail.slug(), is_left.then_some("left"));
+            let style = format!("grid-column:{};--line:{right:.1}px", layout.line + column);
+            offsets.push(html! { <p {class} {style}><b>{ offset }</b></p> });
         }
-    })
+    }
+    html! {
+        <div class="watermarks" aria-hidden="true">
+            if !offsets.is_empty() { <span>{ "High watermark" }</span> }
+            <>{ for offsets }</>
+        </div>
+    }
 }
 
 struct LagBar {

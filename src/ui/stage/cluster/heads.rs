@@ -87,7 +87,7 @@ fn TopicHead(props: &TopicHeadProps) -> Html {
                 }
             </header>
             if props.detail == Detail::Counts {
-                <p class="head">{ text::count(topic.partitions.len(), "partition") }</p>
+                <p class="head group">{ text::count(topic.partitions.len(), "partition") }</p>
             }
             { for partitions.iter().map(|partition| partition_head(&ui, props, partition)) }
         </section>
@@ -100,7 +100,7 @@ fn partition_head(ui: &Ui, props: &TopicHeadProps, partition: &Partition) -> Htm
     let offsets = ui.guide.explained_parts(&partition.offsets_text());
     let selection = Selection::Partition { topic: topic.name.clone(), partition: partition.index };
     html! {
-        <p key={partition.index} class={classes!("head", health.slug())} title={offsets}
+        <p key={partition.index} class={classes!("head", "group", health.slug())} title={offsets}
             data-anchor={format!("partition:{}", text::partition(&topic.name, partition.index))}>
             <button class={classes!("index", (props.selected == Some(partition.index)).then_some("selected"))}
                 aria-label={format!("Partition {}", partition.index)} onclick={ui.on_select(selection)}>

@@ -15,7 +15,7 @@ use crate::ui::stage::replica::{ConsumerPosition, TAPE_EDGE};
 /// The width of the first column, which has each broker's name and button.
 const NAME_WIDTH: f64 = 144.0;
 const DENSE_NAME_WIDTH: f64 = 142.0;
-const NARROW_NAME_WIDTH: f64 = 108.0;
+const NARROW_NAME_WIDTH: f64 = 122.0;
 const NARROW_BELOW_WIDTH: f64 = 480.0;
 const MAX_SPACIOUS_BROKERS: usize = 4;
 
@@ -51,8 +51,6 @@ pub struct TopicLayout<'a> {
 impl<'a> MatrixLayout<'a> {
     pub fn new(ui: &Ui, props: &ClusterProps, topics: &'a [Rc<Topic>], width: f64) -> Self {
         let is_narrow = width < NARROW_BELOW_WIDTH;
-        // A phone scrolls anyway, but a narrow pane must keep all brokers in sight.
-        let is_stacked = width < STACK_BELOW_WIDTH || (is_narrow && browser::is_narrow());
         let has_many_brokers = props.screen.brokers().count() > MAX_SPACIOUS_BROKERS;
         let name_width = if has_many_brokers {
             DENSE_NAME_WIDTH
@@ -62,12 +60,16 @@ impl<'a> MatrixLayout<'a> {
             NAME_WIDTH
         };
         let demands = demands(ui, topics, props);
-        let columns = if is_stacked {
-            columns::stack(&demands, (width - STACKED_TEXT_WIDTH).max(40.0))
-        } else {
-            let available = width - name_width - TOPIC_GAP * topics.len() as f64;
-            columns::lay_out(&demands, available, has_many_brokers)
-        };
+        let available = width - name_width - TOPIC_GAP * topics.len() as f64;
+        let mut columns = columns::lay_out(&demands, available, has_many_brokers);
+        // Columns keep all brokers in sight. A phone scrolls instead if they have no room for the offsets, or for the
+        // records that a lesson points at.
+        let needed = if ui.guide.is_limited { Detail::Full } else { Detail::Batches };
+        let lacks_detail = columns.iter().any(|columns| columns.detail < needed);
+        let is_stacked = lacks_detail && (width < STACK_BELOW_WIDTH || (is_narrow && browser::is_narrow()));
+        if is_stacked {
+            columns = columns::stack(&demands, (width - STACKED_TEXT_WIDTH).max(40.0));
+        }
         Self {
             topics: lay_out_topics(props, topics, columns, is_stacked),
             is_narrow,

@@ -99,7 +99,7 @@ fn first_shared(screen: &Screen) -> Option<(&Rc<str>, i32)> {
 
 pub fn rolling_restart(ui: &Ui, status: &Rc<str>) -> Html {
     html! {
-        <p class="rolling-restart small" role="status">
+        <p class="rolling-restart small tinted group" role="status">
             <span><b>{ "Rolling restart: " }</b>{ status.clone() }</span>
             <button class="button plain slim" onclick={ui.on_command(Action::RollingRestart(RestartAction::Cancel))}>
                 { "Cancel" }
@@ -124,7 +124,7 @@ fn matrix(ui: &Ui, props: &ClusterProps, layout: &MatrixLayout<'_>, is_busy: boo
             { heads(ui, props, &layout.topics) }
             <>{ for sites.iter().map(|site| site_rows(ui, props, site, &layout.topics, is_busy)) }</>
             if !is_stacked && ui.guide.explains("high watermark") {
-                <div class="watermarks" aria-hidden="true">{ for layout.topics.iter().flat_map(high_watermarks) }</div>
+                { high_watermarks(&layout.topics) }
             }
             if !is_stacked && has_many_brokers {
                 { lag_bars(props, &layout.topics) }

@@ -13,7 +13,7 @@ pub enum Detail {
     Counts,
     /// One mark for each replica.
     Marks,
-    /// Batches without offsets. Only abnormal states get a status text.
+    /// Batches without their offsets. Followers that are in sync get no status text.
     Batches,
     /// Batches with offsets, status texts and consumer positions.
     Full,

@@ -44,7 +44,7 @@ pub(super) fn find(event: &EventEntry, log: &EventLog) -> Option<Cause> {
             let is_member = |crash: &&EventEntry| event.text.starts_with(&format!("{}-", crash.subject.label()));
             let crash =
                 earlier.newest_first().filter(|other| other.kind == EventType::ClientCrashed).find(is_member)?;
-            linked("", &format!("{} crashed", crash.subject.label()), crash)
+            linked("", &format!("{} was killed", crash.subject.label()), crash)
         }
         EventType::HandledTwice { .. } => match earlier.of_subject(|kind| kind == EventType::GenerationBegan) {
             Some(generation) => {

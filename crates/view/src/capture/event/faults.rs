@@ -3,19 +3,21 @@
 use shore_history::faults::SLOW_LINK;
 use shore_ledger::{Loss, Outcome};
 use shore_sim::{
-    Action, AdminAction, ClientAction, ClusterAction, LinkAction, LinkEnd, NodeAction, RuleEffect, ZoneAction,
+    Action, AdminAction, ClientAction, ClientSpec, ClusterAction, LinkAction, LinkEnd, NodeAction, RuleEffect,
+    ZoneAction,
 };
 use shore_wire::api::ApiKey;
 
 use crate::message::{EventEntry, EventType, Screen, Subject};
 use crate::text::{self, format_number};
 
-/// The event for a fault, a repair or a requested move. `None` for other actions, and for those that the world reports
+/// The event for a fault, a repair, a requested move or a change of the consumers. `None` for other actions, and for those that the world reports
 /// with events of its own, such as killing a node.
 pub fn describe_action(action: &Action, screen: &Screen) -> Option<EventEntry> {
     let requested = |topic: &str, partition, text| {
         EventEntry::new(EventType::MoveRequested, Subject::Partition(topic.into(), partition), text)
     };
+    let of_client = |name: &str, kind, text: &str| EventEntry::new(kind, Subject::Client(name.into()), text.into());
     match action {
         Action::Link(action) => describe_link_action(action, screen),
         Action::Zone(action) => describe_zone_action(action, screen),
@@ -24,9 +26,11 @@ pub fn describe_action(action: &Action, screen: &Screen) -> Option<EventEntry> {
             let (kind, text) = describe_node_action(action)?;
             Some(EventEntry::new(kind, screen.node_subject(node.0), text))
         }
-        Action::Client(name, ClientAction::Vanish) => {
-            Some(EventEntry::new(EventType::ClientCrashed, Subject::Client(name.as_str().into()), "Crashed".into()))
+        Action::Add(client @ (ClientSpec::Consumer(_) | ClientSpec::Processor(_))) if !client.name().is_empty() => {
+            Some(of_client(client.name(), EventType::ConsumerAdded, "Added"))
         }
+        Action::Client(name, ClientAction::Stop) => Some(of_client(name, EventType::ClientStopped, "Asked to stop")),
+        Action::Client(name, ClientAction::Vanish) => Some(of_client(name, EventType::ClientCrashed, "Killed")),
         Action::Admin(AdminAction::Reassign { topic, partition, replicas }) => Some(requested(
             topic,
             *partition,
@@ -74,7 +78,7 @@ fn describe_node_action(action: &NodeAction) -> Option<(EventType, String)> {
         NodeAction::SetRack { rack } => {
             return Some((
                 EventType::ConfigChanged,
-                rack.as_ref().map_or("Has no rack".to_owned(), |rack| format!("Moved to rack {rack}")),
+                rack.as_ref().map_or("Has no zone".to_owned(), |rack| format!("Moved to zone {rack}")),
             ));
         }
         NodeAction::HealDisk => {

@@ -382,6 +382,7 @@ impl Cursor<'_> {
                     batch_offset: batch.base_offset(),
                     timestamp: record.timestamp,
                     key: record.key.filter(|_| !batch.is_control()).map(decodable),
+                    hue: None,
                     value: record.value.filter(|_| !batch.is_control()).map(decodable),
                     headers: headers.chain(rest).collect(),
                     state,

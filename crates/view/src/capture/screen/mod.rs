@@ -38,6 +38,7 @@ pub fn screen(snapshot: &Snapshot, nodes: &Nodes, ledger: &Ledger, errors: &Erro
         nodes: snapshot.nodes.iter().map(|node| Rc::new(self::node(node, nodes, snapshot.nodes.len()))).collect(),
         zones: Vec::new(),
         has_replica_selector: false,
+        timing: Default::default(),
         clusters: None,
         topics: topics.iter().map(|view| Rc::new(topics::topic(view, nodes, ledger, snapshot.now))).collect(),
         producers: snapshot

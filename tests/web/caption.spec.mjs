@@ -1,0 +1,135 @@
+// The caption above the stage, the first screen at each size, and Present.
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { takePicture, test } from './fixtures.mjs';
+import { assertInSight } from './layout.mjs';
+import {
+  broker,
+  dialog,
+  download,
+  lesson,
+  pause,
+  rows,
+  SANDBOX,
+  setSpeed,
+  until,
+  waitForNewRecords,
+  waitForProject,
+} from './page.mjs';
+
+const SIZES = [
+  { width: 390, height: 844 },
+  { width: 768, height: 1024 },
+  { width: 640, height: 360 },
+  { width: 1366, height: 768 },
+  { width: 1920, height: 1080 },
+];
+
+const caption = (page) => page.locator('#app .caption-bar');
+const button = (page, name) => page.getByRole('button', { name, exact: true });
+
+test('the caption tells a failover, follows a rewind, and is the subtitle of Present', async ({ page }) => {
+  await page.goto(SANDBOX);
+  await waitForNewRecords(page);
+  await caption(page).getByText('A working Kafka cluster in this tab').waitFor();
+  await pause(page);
+  await button(page, 'Kill broker 2').click();
+  await caption(page)
+    .getByText(/^Broker 2 was killed\. Writes to orders-\d wait .*: \d s left\.$/)
+    .waitFor();
+  await setSpeed(page, 5);
+  await button(page, 'Play').click();
+  await caption(page)
+    .getByText(/now leads orders-\d\. No acknowledged record was lost\./)
+    .waitFor();
+  await pause(page);
+  await button(page, 'Why?').click();
+  await rows(page).filter({ hasText: 'Leader moved from broker 2' }).waitFor();
+
+  await button(page, 'Present').click();
+  await page.getByRole('tablist').waitFor({ state: 'hidden' });
+  await until(async () => (await page.locator('.stage-region').evaluate((stage) => stage.currentCSSZoom)) > 1.2);
+  await until(async () => {
+    await page.keyboard.press('PageUp');
+    return (await caption(page).innerText()).includes('was killed');
+  });
+  const picture = readFileSync(await download(page, button(page, 'Save a picture')));
+  assert.ok(picture.length > 50_000, 'an empty picture would be smaller');
+  await page.keyboard.press('Escape');
+  await page.getByRole('tablist').waitFor();
+});
+
+test('the task of an example stays until it is done or dismissed', { tag: '@long' }, async ({ page }) => {
+  await page.goto(SANDBOX);
+  await button(page, 'Examples').click();
+  await dialog(page).getByText('Leader failover').click();
+  await waitForProject(page, 'Leader failover');
+  await page.reload();
+  await caption(page).getByText('Kill the broker with the leader').waitFor();
+  await page.locator('.broker:has(.leader) .power').click();
+  await setSpeed(page, 5);
+  await caption(page).getByText('Done: Kill the leader').waitFor();
+  await button(page, 'Dismiss the task').click();
+  await caption(page).getByText('Kill the leader').waitFor({ state: 'detached' });
+});
+
+test('a lesson has no countdown and no explanation, and a clicker plays it', { tag: '@long' }, async ({ page }) => {
+  await page.goto('#/learn/records-and-offsets');
+  await button(page, 'Present').click();
+  await lesson(page).getByText('Send a record with the value').waitFor();
+  await page.keyboard.press('PageDown');
+  await lesson(page).locator('.next.primary').waitFor();
+  await page.keyboard.press('PageDown');
+  await lesson(page).locator('.back:enabled').waitFor();
+  await page.keyboard.press('Escape');
+
+  await page.goto('#/learn/replication-and-failover');
+  await button(page, 'Show all controls').click();
+  await button(page, 'Kill broker 1').click();
+  await caption(page)
+    .getByText(/^Broker 1 was killed\.\s*$/)
+    .first()
+    .waitFor();
+  assert.doesNotMatch(await caption(page).innerText(), /wait|left/);
+});
+
+test('Present records a video with the means of the browser', { tag: '@long' }, async ({ page }) => {
+  // A headless browser cannot ask for the permission, so a canvas stands for the tab.
+  await page.addInitScript(() => {
+    navigator.mediaDevices.getDisplayMedia = async () => {
+      const canvas = document.createElement('canvas');
+      globalThis.drawnFrames = 0;
+      setInterval(() => canvas.getContext('2d').fillRect(globalThis.drawnFrames++, 0, 9, 9), 30);
+      return canvas.captureStream();
+    };
+  });
+  await page.goto(SANDBOX);
+  await button(page, 'Present').click();
+  await button(page, 'Record a video').click();
+  await page.waitForFunction(() => globalThis.drawnFrames > 40);
+  assert.ok(readFileSync(await download(page, button(page, 'Stop recording'))).length > 500);
+  await button(page, 'Record a video').waitFor();
+});
+
+for (const size of SIZES) {
+  const name = `${size.width}x${size.height}`;
+  test(`at ${name}, the first screen has a broker to kill and the offsets`, { tag: '@long' }, async ({ page }) => {
+    await page.setViewportSize(size);
+    await page.goto(SANDBOX);
+    await waitForNewRecords(page);
+    await assertInSight(button(page, 'Kill broker 1'), name);
+    await broker(page, 1).getByText('Leader', { exact: true }).waitFor();
+    assert.equal(await page.locator('.replica .end').filter({ visible: true }).count(), 9);
+    assert.equal(await page.locator('.watermarks b').filter({ visible: true }).count(), 3);
+    await takePicture(page, `first-visit-${name}`);
+    await button(page, 'Kill broker 1').click();
+    await button(page, 'Present').click();
+    await assertInSight(caption(page), `Present at ${name}`);
+    await takePicture(page, `present-${name}`);
+    await button(page, 'Leave').click();
+    await page.goto('#/learn/records-and-offsets');
+    await lesson(page).getByRole('button', { name: 'Next' }).scrollIntoViewIfNeeded();
+    await assertInSight(lesson(page).getByRole('button', { name: 'Next' }), `a lesson at ${name}`);
+    await takePicture(page, `lesson-${name}`);
+  });
+}

@@ -1,0 +1,110 @@
+// What Present needs from the browser: the full screen, a stage that fills it, a picture and a video.
+import { download, savePicture } from './picture.js';
+
+/** The narrowest stage that gives up nothing, in its own pixels. */
+const STAGE_WIDTH = 950;
+/** On a wider screen than this, the caption grows. */
+const TEXT_WIDTH = 1000;
+const FIT_INTERVAL_MS = 250;
+const MAX_VIDEO_MS = 120_000;
+
+const { style } = document.documentElement;
+const stageRegion = () => document.querySelector('#app .stage-region');
+
+let fitTimer;
+let fitted = { situation: '', zoom: 1 };
+let recorder;
+let awaitsPermission = false;
+
+export function start() {
+  fit();
+  fitTimer = setInterval(fit, FIT_INTERVAL_MS);
+  // An iframe may lack the permission. The window is then the screen.
+  document.documentElement.requestFullscreen?.().catch(() => {});
+  document.onfullscreenchange = () => {
+    // The browser takes Esc for itself. It also leaves the full screen to ask for a permission.
+    if (!document.fullscreenElement && !awaitsPermission) document.querySelector('.leave-present')?.click();
+  };
+  document.querySelector('main').focus();
+}
+
+export function stop() {
+  clearInterval(fitTimer);
+  stopRecording();
+  fitted = { situation: '', zoom: 1 };
+  document.onfullscreenchange = null;
+  if (document.fullscreenElement) document.exitFullscreen();
+}
+
+/** Cards grow and shrink all the time. So the zoom only decreases, until the window, the view or the step changes. */
+function fit() {
+  const region = stageRegion();
+  const content = region?.querySelector('.stage, .flow, .clusters, .large-figure, .service');
+  if (!content) return;
+  const step = document.querySelector('.steps .now');
+  const stepIndex = step ? [...step.parentElement.children].indexOf(step) : -1;
+  const situation = [innerWidth, innerHeight, content.classList[0], stepIndex].join();
+  if (situation !== fitted.situation) fitted = { situation, zoom: innerWidth / STAGE_WIDTH };
+  else if (region.scrollHeight > region.clientHeight + 1) fitted.zoom *= region.clientHeight / region.scrollHeight;
+  style.setProperty('--zoom', Math.max(1, fitted.zoom).toFixed(2));
+  style.setProperty('--text-zoom', Math.max(1, innerWidth / TEXT_WIDTH).toFixed(2));
+}
+
+/** The browser draws a copy of the stage and of the caption within an SVG image. */
+export async function saveStagePicture(name) {
+  const region = stageRegion();
+  if (!region) return 'A picture shows the stage. Choose Brokers or Flow first.';
+  const zoom = region.currentCSSZoom;
+  const copy = region.cloneNode(true);
+  copy.style.cssText = `zoom:${zoom};width:${region.offsetWidth}px;height:${region.scrollHeight}px;overflow:hidden`;
+  for (const edges of copy.querySelectorAll('.edges')) edges.style.zoom = 1 / zoom;
+  const caption = document.querySelector('.caption-bar:not(.welcome)')?.cloneNode(true) ?? '';
+  for (const control of caption ? caption.querySelectorAll('.button, .chip') : []) control.remove();
+  if (caption) caption.style.cssText = `zoom:${zoom};height:44px`;
+
+  const work = document.querySelector('main').cloneNode(false);
+  const { font, color, backgroundColor } = getComputedStyle(document.documentElement);
+  work.style.cssText = `display:block;height:100%;min-height:0;font:${font};color:${color};background:${backgroundColor}`;
+  work.append(copy, caption);
+  const width = Math.ceil(region.offsetWidth * zoom);
+  const height = Math.ceil((region.scrollHeight + 56) * zoom);
+  const markup = new XMLSerializer().serializeToString(work);
+  const theme = document.documentElement.dataset.theme ?? '';
+  const attributes = `xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" data-theme="${theme}"`;
+  const svg = `<svg ${attributes}><foreignObject width="100%" height="100%">${markup}</foreignObject></svg>`;
+  try {
+    await savePicture(`${name}.png`, svg);
+  } catch {
+    return 'This browser cannot make a picture of the stage. Take a screenshot instead.';
+  }
+}
+
+/** Records this tab until `stopRecording` is called, and saves the file. */
+export async function recordVideo(name) {
+  if (!navigator.mediaDevices?.getDisplayMedia) return 'This browser cannot record a tab.';
+  let stream;
+  awaitsPermission = true;
+  try {
+    stream = await navigator.mediaDevices.getDisplayMedia({ video: true, preferCurrentTab: true });
+  } catch {
+    return 'No video was recorded. To record one, allow the browser to share this tab.';
+  } finally {
+    awaitsPermission = false;
+  }
+  // Programs for slides play MP4 more often than WebM.
+  const extension = MediaRecorder.isTypeSupported('video/mp4') ? 'mp4' : 'webm';
+  recorder = new MediaRecorder(stream, { mimeType: `video/${extension}` });
+  const recorded = new Promise((resolve) => recorder.addEventListener('dataavailable', resolve));
+  recorder.start();
+  const limit = setTimeout(stopRecording, MAX_VIDEO_MS);
+  // The visitor may have left Present while the browser asked.
+  if (!document.querySelector('.leave-present')) stopRecording();
+  const { data } = await recorded;
+  clearTimeout(limit);
+  for (const track of stream.getTracks()) track.stop();
+  if (data.size > 0) download(`${name}.${extension}`, URL.createObjectURL(data));
+}
+
+export function stopRecording() {
+  if (recorder?.state === 'recording') recorder.stop();
+}
