@@ -13,6 +13,7 @@ import {
   SANDBOX,
   setSpeed,
   until,
+  waitForClock,
   waitForNewRecords,
   waitForProject,
 } from './page.mjs';
@@ -128,6 +129,9 @@ for (const size of SIZES) {
     await takePicture(page, `present-${name}`);
     await button(page, 'Leave').click();
     await page.goto('#/learn/records-and-offsets');
+    // The lesson first scrolls to the target of its task.
+    await page.locator('[data-highlight]').waitFor();
+    await waitForClock(page, 1);
     await lesson(page).getByRole('button', { name: 'Next' }).scrollIntoViewIfNeeded();
     await assertInSight(lesson(page).getByRole('button', { name: 'Next' }), `a lesson at ${name}`);
     await takePicture(page, `lesson-${name}`);

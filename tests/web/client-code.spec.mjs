@@ -176,5 +176,6 @@ test('for a library that cannot run here, the recap opens simulated clients', { 
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
   await button(page, 'Open in the sandbox').click();
   await page.getByText('3 of 3 brokers up').waitFor();
+  await button(page, 'Flow').click();
   await page.getByText(/^1 consumer, lag/).waitFor();
 });

@@ -28,7 +28,7 @@ async function figure(page, label) {
 
 test('a failover counts the records that it loses and repeats, and each has a history', LONG, async ({ page }) => {
   await page.setViewportSize({ width: 1366, height: 768 });
-  await page.goto(sharedRoute(3, EXAMPLE.split('\n').slice(3, -1)));
+  await page.goto(sharedRoute(3, EXAMPLE.split('shore-script 1\n')[1].trim().split('\n')));
   await button(page, 'Dismiss').click();
   await setSpeed(page, 5);
   await page.getByText(/Translated the offsets/).waitFor();

@@ -287,7 +287,8 @@ test('the sandbox waits while a lesson is open', { tag: '@long' }, async ({ page
   await setSpeed(page, 20);
   await until(async () => (await clock(page)) > '00:30');
   await setSpeed(page, 0.5);
-  await page.getByRole('button', { name: 'Take the first lesson' }).click();
+  await page.getByRole('link', { name: 'Learn', exact: true }).click();
+  await page.locator('.course-path .primary').click();
   await lesson(page).getByText('Kafka in one hour: 1 of').waitFor();
   await lesson(page).getByText('Step 1 of').waitFor();
   await page.getByRole('link', { name: 'Sandbox' }).click();

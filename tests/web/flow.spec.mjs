@@ -341,9 +341,10 @@ test('a topic in the column of an application is readable', { tag: '@long' }, as
   assert.ok(topic.width >= 250, `${topic.width}`);
 });
 
-test('a phone begins with the flow of the Sandbox', { tag: '@long' }, async ({ page }) => {
+test('on a phone, the flow runs downwards', { tag: '@long' }, async ({ page }) => {
   await page.setViewportSize({ width: 390, height: 800 });
   await page.goto(SANDBOX);
+  await button(page, 'Flow').click();
   await node(page, 'topic:orders').locator('.lane-record').first().waitFor();
   const tops = [];
   for (const id of ['client:shop', 'topic:orders', 'group:billing']) tops.push((await node(page, id).boundingBox()).y);
