@@ -35,7 +35,7 @@ pub fn ProducerCard(props: &ProducerProps) -> Html {
     let acks = producer.acks.as_ref().filter(|_| ui.guide.explains("acks"));
     let acks = acks.map(|acks| html! { <code class="setting">{ format!("acks={acks}") }</code> });
     html! {
-        <article class={classes!("card", "client", props.selected.then_some("selected"))}
+        <article class={classes!("card", "client", "stack", props.selected.then_some("selected"))}
             data-anchor={format!("client:{}", producer.name)}>
             <button class="card-button" aria-label={format!("Producer {}", producer.name)}
                 onclick={ui.on_select(Selection::Producer { name: producer.name.clone() })}></button>
@@ -174,7 +174,7 @@ pub fn TransactionCard(props: &TransactionProps) -> Html {
         _ => ("off", "no transaction yet"),
     };
     html! {
-        <article class={classes!("card", "client", props.selected.then_some("selected"))}>
+        <article class={classes!("card", "client", "stack", props.selected.then_some("selected"))}>
             <button class="card-button" aria-label={format!("Transactional id {}", transaction.id)}
                 onclick={ui.on_select(Selection::Transaction { id: transaction.id.clone() })}></button>
             <p class="name"><i class={classes!("dot", dot)}></i><span>{ live::name(&transaction.id) }</span></p>

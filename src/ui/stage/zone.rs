@@ -153,7 +153,7 @@ fn members_card(ui: &Ui, local: &LocalMembers, selection: Option<&Selection>) ->
 }
 
 fn card_class(is_selected: bool) -> Classes {
-    classes!("card", "client", is_selected.then_some("selected"))
+    classes!("card", "client", "stack", is_selected.then_some("selected"))
 }
 
 /// The line of a client's card outside a band.

@@ -108,7 +108,7 @@ export class User {
   /** Shows the stage of the tab's project. A new tab, or one whose project was deleted, may get any other project. */
   async enter(project = this.project) {
     const { page } = this;
-    if (!(await page.locator('.stage-region, .compare').isVisible())) await follow(page, 'Sandbox');
+    if (!(await page.locator('.stage-region:visible, .compare').first().isVisible())) await follow(page, 'Sandbox');
     const state = page.getByRole('banner').getByText(/^(Running|Paused)$/);
     const takeOver = button(page, 'Take over');
     const start = async () => {

@@ -34,6 +34,8 @@ pub(super) fn tell_story(cluster: Cluster<'_>, action: &EventEntry, name: &Rc<st
             Some(Caption::waiting(Tone::Normal, cause, &explain_rebalance(rebalance)))
         }
         Some(rebalance) => tell_outcome(cluster, rebalance),
+        // A stop without a rebalance has no consequence to explain.
+        None if action.kind == EventType::ClientStopped => None,
         None => cluster.is_recent(action.at_micros).then(|| Caption::new(Tone::Normal, cause)),
     }
 }
