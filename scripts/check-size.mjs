@@ -19,11 +19,11 @@ if (process.argv[2] === 'package') {
   const files = [join(root, 'dist/index.html'), ...filesBelow(join(root, 'dist/assets'))];
   const isInEditor = (file) => file.includes(`${sep}editor${sep}`, root.length);
   const isPython = (file) => file.includes(`${sep}python${sep}`, root.length);
-  check(
-    'A first visit',
-    6.05 * MIB,
-    files.filter((file) => !isInEditor(file) && !isPython(file)),
-  );
+  const page = files.filter((file) => !isInEditor(file) && !isPython(file));
+  const isRest = (file) => /_rest-\w+\.wasm$/.test(file);
+  const untilBrokersRun = page.filter((file) => !isRest(file) && !basename(file).startsWith('lessons-'));
+  if (page.some(isRest)) check('A first visit, until the brokers run', 3 * MIB, untilBrokersRun);
+  check('The whole page', 6.05 * MIB, page);
   check('The editor', 0.63 * MIB, files.filter(isInEditor));
   check('Python', 7.1 * MIB, files.filter(isPython));
 }

@@ -29,7 +29,7 @@ imitateWorkerScope();
 const { firstVisits } = (await instantiate()).bindings;
 const visits = firstVisits(readFileSync(lesson, 'utf8'));
 for (let round = 0; round < ROUNDS; round++) {
-  // A new browser profile, in which the later visits find the cluster of the first.
+  // A new browser profile
   globalThis.indexedDB = new IDBFactory();
   for (const [index, messages] of visits.entries()) await play(messages, index === 0 ? 'kafka-shore' : undefined);
 }

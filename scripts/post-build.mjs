@@ -15,7 +15,7 @@ import { fileURLToPath } from 'node:url';
 
 import { buildEditor, buildPython, importTool } from '../editor/build.mjs';
 import { shrinkWasm } from './shrink-wasm.mjs';
-import { canSplit, extendBindings, splitCore } from './split-core.mjs';
+import { canSplit, extendBindings, splitCore, splitUi } from './split-wasm.mjs';
 import { sitemap, staticPages } from './static-pages.mjs';
 
 // On Windows, Trunk passes a verbatim path, whose prefix many tools do not understand.
@@ -58,13 +58,15 @@ async function writeAssets() {
 }
 
 async function prepareModules() {
-  const [names] = await Promise.all(['worker_bg.wasm', 'app_bg.wasm'].map((name) => shrinkWasm(join(assets, name))));
+  const shrink = (name) => shrinkWasm(join(assets, name));
+  const [coreNames, uiNames] = await Promise.all(['worker_bg.wasm', 'app_bg.wasm'].map(shrink));
   // A package and a program have their files at hand, and the package needs the whole core for its own clusters.
   if (process.env.SHORE_ONE_MODULE) return;
   if (!canSplit()) return console.log("For a faster first visit, put Binaryen's wasm-split on PATH.");
   const [, first] = lessons.get('course/chapters.md').match(/^path: (.+)$/m);
   const lesson = [...lessons.keys()].find((path) => path.endsWith(`/${first}.md`));
-  splitCore(assets, names, source(`lessons/${lesson}`));
+  splitCore(assets, coreNames, source(`lessons/${lesson}`));
+  splitUi(assets, uiNames);
 }
 
 function writePages() {

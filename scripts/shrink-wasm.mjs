@@ -25,7 +25,7 @@ const FAST_OPTIMIZATIONS = [
  */
 export async function shrinkWasm(path) {
   installPackages(binaryen);
-  numberCopies(path);
+  const fullNames = numberCopies(path);
   const wasmOpt = join(binaryen, 'node_modules/binaryen/bin/wasm-opt');
   const symbols = `${path}.symbols`;
   const order = ['--reorder-functions-by-name', `--symbolmap=${symbols}`];
@@ -35,30 +35,40 @@ export async function shrinkWasm(path) {
   rmSync(symbols);
   const imports = WebAssembly.Module.imports(await WebAssembly.compile(readFileSync(path)));
   const importCount = imports.filter(({ kind }) => kind === 'function').length;
-  return lines.slice(importCount).map((line) => line.slice(line.indexOf(':') + 1));
+  const findFullName = (name) => fullNames[Number(name.match(/#(\d{6})/)?.[1])] ?? withoutHashes(name);
+  return lines
+    .slice(importCount)
+    .map((line) => line.slice(line.indexOf(':') + 1))
+    .map(findFullName);
 }
 
 /**
  * Gives the copies of a generic function the same name, followed by a counter. The counter keeps wasm-bindgen's order,
- * which is by size, so similar copies stay together.
+ * which is by size, so similar copies stay together. Returns the name that each counter has replaced.
  */
 function numberCopies(path) {
   const wasm = readFileSync(path);
   const names = readFunctionNames(wasm);
   if (names.length === 0) throw new Error(`${path} has no function names; remove \`strip\` from its Cargo profile`);
+  const fullNames = names.map((name) => withoutHashes(name.toString()));
   for (const [index, name] of names.entries()) {
-    const numbered = `${withoutTypeArguments(name.toString())}#${String(index).padStart(6, '0')}`;
+    const numbered = `${withoutTypeArguments(fullNames[index])}#${String(index).padStart(6, '0')}`;
     // Padding keeps the name's length, so the sizes of the sections stay valid. A name without room stays as it is.
     if (numbered.length <= name.length) name.fill('#').write(numbered);
   }
   writeFileSync(path, wasm);
+  return fullNames;
 }
 
-/** Turns `<alloc[e55a]::vec::Vec<u8>>::push` into `<alloc::vec::Vec>::push`. */
+/** Turns `alloc[e55a]::vec` into `alloc::vec`. */
+function withoutHashes(name) {
+  return name.replace(/(?<=\w)\[[0-9a-f]+\]/g, '');
+}
+
+/** Turns `<alloc::vec::Vec<u8>>::push` into `<alloc::vec::Vec>::push`. */
 function withoutTypeArguments(name) {
-  const withoutHashes = name.replace(/(?<=\w)\[[0-9a-f]+\]/g, '');
   // The arrow of a function type would look like the end of the arguments.
-  const withoutArrows = withoutHashes.replaceAll(' -> ', ' ');
+  const withoutArrows = name.replaceAll(' -> ', ' ');
   let depth = 0;
   let result = '';
   for (const character of withoutArrows) {

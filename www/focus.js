@@ -24,3 +24,9 @@ setInterval(() => {
   if (!container.hasAttribute('tabindex')) container.tabIndex = -1;
   container.focus({ preventScroll: true });
 }, CHECK_INTERVAL_MS);
+
+// A list with one tab stop moves that stop to its newest item. Tab must leave the list, and not follow the new items.
+addEventListener('keydown', ({ key, target }) => {
+  if (key !== 'Tab' || !target.matches?.('button[tabindex="-1"]')) return;
+  target.parentElement.querySelector(':scope > button[tabindex="0"]')?.focus({ preventScroll: true });
+});

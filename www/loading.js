@@ -1,8 +1,9 @@
 // Downloads both wasm modules while #loading shows the progress, and starts the UI (src/app.rs).
 import { assetSize, compile, fetchAsset, fetchLessons } from './assets.js';
-import { keepOffline } from './offline.js';
+import { isServedOffline, keepOffline } from './offline.js';
 import * as projects from './projects.js';
 import { loadRest } from './rest.js';
+import { getUiRest, loadUiRest } from './ui_rest.js';
 import { currentPath, isEmbedded, liveToken } from './urls.js';
 import { startFirstWorker } from './workers.js';
 
@@ -25,7 +26,11 @@ export async function load() {
     // The core gets the whole bandwidth, so that its cluster can start during the download of the UI.
     if (opensSandbox) await core.isAlmostComplete;
     const ui = download(UI);
-    const [module] = await Promise.all([ui.module, ui.isAlmostComplete, core.isAlmostComplete, isParsed]);
+    // Other routes need the rest of the UI at once, and a later visit has it at hand.
+    const startsWithoutRest = opensSandbox && !liveToken && !isServedOffline();
+    const rest = startsWithoutRest ? undefined : loadUiRest();
+    const [module] = await Promise.all([ui.module, rest, ui.isAlmostComplete, core.isAlmostComplete, isParsed]);
+    wasm_bindgen.provideRest?.(getUiRest);
     await wasm_bindgen({ module_or_path: module });
   } catch (error) {
     console.error(error);
@@ -42,8 +47,8 @@ export function finishLoading() {
   loading.remove();
   document.querySelector('.lesson-body')?.scrollBy(0, scrollTop);
   if (hasProjects) projects.purge();
-  // The service worker then finds both parts in the browser's cache.
-  loadRest().then(keepOffline);
+  // A click can need the rest of the UI, so it comes first. The service worker then finds all parts in the cache.
+  Promise.allSettled([loadUiRest()]).then(loadRest).then(keepOffline);
 }
 
 function download(name) {

@@ -1,9 +1,9 @@
-// scripts/split-core.mjs appends this file to the bindings of the core, whose variable `wasm` has its exports.
+// scripts/split-wasm.mjs adds this file to the bindings of the core and of the UI, whose variable `wasm` has the exports.
 
 let getRest;
 let restTable;
 
-/** `get` returns the compiled rest of the core. It is called at most once, and may block. */
+/** `get` returns the compiled rest of the module. It is called at most once, and may block. */
 export function provideRest(get) {
   getRest = get;
 }

@@ -6,6 +6,7 @@ const STAGE_WIDTH = 950;
 /** On a wider screen than this, the caption grows. */
 const TEXT_WIDTH = 1000;
 const FIT_INTERVAL_MS = 250;
+const PICTURE_MARGIN = 24;
 const MAX_VIDEO_MS = 120_000;
 
 const { style } = document.documentElement;
@@ -15,8 +16,20 @@ let fitTimer;
 let fitted = { situation: '', zoom: 1 };
 let recorder;
 let awaitsPermission = false;
+let isOpeningNextLesson = false;
+
+addEventListener(
+  'click',
+  ({ target }) => {
+    isOpeningNextLesson = Boolean(target.closest?.('.presenting .lesson a.next'));
+  },
+  { capture: true },
+);
+
+export const continues = () => isOpeningNextLesson;
 
 export function start() {
+  isOpeningNextLesson = false;
   fit();
   fitTimer = setInterval(fit, FIT_INTERVAL_MS);
   // An iframe may lack the permission. The window is then the screen.
@@ -33,7 +46,7 @@ export function stop() {
   stopRecording();
   fitted = { situation: '', zoom: 1 };
   document.onfullscreenchange = null;
-  if (document.fullscreenElement) document.exitFullscreen();
+  if (document.fullscreenElement && !isOpeningNextLesson) document.exitFullscreen();
 }
 
 /** Cards grow and shrink all the time. So the zoom only decreases, until the window, the view or the step changes. */
@@ -43,7 +56,8 @@ function fit() {
   if (!content) return;
   const step = document.querySelector('.steps .now');
   const stepIndex = step ? [...step.parentElement.children].indexOf(step) : -1;
-  const situation = [innerWidth, innerHeight, content.classList[0], stepIndex].join();
+  const hasPrediction = document.querySelector('.only-in-present') !== null;
+  const situation = [innerWidth, innerHeight, content.classList[0], stepIndex, hasPrediction].join();
   if (situation !== fitted.situation) fitted = { situation, zoom: innerWidth / STAGE_WIDTH };
   else if (region.scrollHeight > region.clientHeight + 1) fitted.zoom *= region.clientHeight / region.scrollHeight;
   style.setProperty('--zoom', Math.max(1, fitted.zoom).toFixed(2));
@@ -58,17 +72,22 @@ export async function saveStagePicture(name) {
   const copy = region.cloneNode(true);
   copy.style.cssText = `zoom:${zoom};width:${region.offsetWidth}px;height:${region.scrollHeight}px;overflow:hidden`;
   for (const edges of copy.querySelectorAll('.edges')) edges.style.zoom = 1 / zoom;
-  const caption = document.querySelector('.caption-bar:not(.welcome)')?.cloneNode(true) ?? '';
-  for (const control of caption ? caption.querySelectorAll('.button, .chip') : []) control.remove();
-  if (caption) caption.style.cssText = `zoom:${zoom};height:44px`;
+  copy.querySelector('.internal > .button')?.remove();
+  const shownCaption = document.querySelector('#app .caption-bar:not(.welcome)');
+  const caption = shownCaption?.checkVisibility() ? shownCaption.cloneNode(true) : document.createElement('div');
+  for (const control of caption.querySelectorAll('.button, .chip')) control.remove();
+  const captionHeight = shownCaption?.getBoundingClientRect().height ?? 0;
+  caption.style.zoom = shownCaption?.currentCSSZoom;
 
-  const work = document.querySelector('main').cloneNode(false);
-  const { font, color, backgroundColor } = getComputedStyle(document.documentElement);
-  work.style.cssText = `display:block;height:100%;min-height:0;font:${font};color:${color};background:${backgroundColor}`;
+  // The style sheets choose by the classes of these ancestors.
+  const [page, work] = ['#app .page', '#app .work'].map((selector) => document.querySelector(selector).cloneNode());
+  page.style.cssText = 'height:100%;font:var(--text-base)/1.45 var(--sans);color:var(--ink);background:var(--sand)';
+  work.style.cssText = 'position:static;display:block;min-height:0';
+  page.append(work);
   work.append(copy, caption);
   const width = Math.ceil(region.offsetWidth * zoom);
-  const height = Math.ceil((region.scrollHeight + 56) * zoom);
-  const markup = new XMLSerializer().serializeToString(work);
+  const height = Math.ceil(region.scrollHeight * zoom + captionHeight + PICTURE_MARGIN);
+  const markup = new XMLSerializer().serializeToString(page);
   const theme = document.documentElement.dataset.theme ?? '';
   const attributes = `xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" data-theme="${theme}"`;
   const svg = `<svg ${attributes}><foreignObject width="100%" height="100%">${markup}</foreignObject></svg>`;

@@ -1,4 +1,4 @@
-// Downloads the rest of the core in the background, if this build has split it (scripts/split-core.mjs).
+// Downloads the rest of the core in the background, if this build has split it (scripts/split-wasm.mjs).
 import { assetUrl, compile, fetchAsset, hasAsset } from './assets.js';
 
 const REST = 'worker_rest.wasm';

@@ -29,6 +29,7 @@ use super::live::source;
 use super::motion::Motion;
 use super::not_running::NotRunning;
 use super::notices::{Banners, Toast, replay_progress};
+use super::present;
 use super::projects::{self, use_project_updates};
 use super::site::PageView;
 use super::url_query::{use_cluster_in_url, use_selection_in_url};
@@ -69,6 +70,7 @@ pub fn Page(props: &PageProps) -> Html {
             formats: Rc::new(TopicFormats::parse(&browser::load(FORMATS_KEY).unwrap_or_default())),
             pricing: browser::load(PRICING_KEY).and_then(|text| Pricing::parse(&text)).unwrap_or_default(),
             is_drawer_closed: props.lesson.is_some(),
+            is_presenting: present::continues(),
             ..App::default()
         })
     });
@@ -110,8 +112,10 @@ pub fn Page(props: &PageProps) -> Html {
         let ui = ui.clone();
         // Present, the selection and the dialog belong to the previous view, which the Back button can leave at any time.
         use_effect_with(props.view.clone(), move |_| {
-            ui.send(Msg::Present(false));
-            ui.send(Msg::SetDialog(None));
+            move || {
+                ui.send(Msg::Present(false));
+                ui.send(Msg::SetDialog(None));
+            }
         });
     }
 

@@ -57,13 +57,16 @@ pub fn CaptionBar(CaptionProps { app, start }: &CaptionProps) -> Html {
         let ui = ui.clone();
         move |start| ui.send(Msg::SetExample(find_example(start)))
     });
-    // A task stays done, also when its event has left the list.
-    let is_done = use_mut_ref(|| false);
-    *is_done.borrow_mut() |= app.example.is_some_and(|it| app.events.iter().any(|event| it.is_done_by(event)));
-    let is_done = *is_done.borrow();
+    // A task stays done when its event has left the list, but not in a run or a rewind that is earlier.
+    let done_at = use_mut_ref(|| None);
+    let completion = app.example.and_then(|example| app.events.iter().find(|event| example.is_done_by(event)));
+    let now = app.screen.clock.now_micros;
+    done_at.replace_with(|earlier| earlier.or(completion.map(|event| event.at_micros)).filter(|&at| at <= now));
+    let is_done = done_at.borrow().is_some();
 
     let is_comparing = app.view() == View::Compare;
-    let suggestion = app.example.filter(|_| is_comparing || !(is_done || has_fault)).map(Example::suggestion);
+    let has_story = caption.action.is_some() && caption.tone != Tone::Quiet;
+    let suggestion = app.example.filter(|_| is_comparing || !(is_done || has_story)).map(Example::suggestion);
     let task = app.example.map(|example| task_chip(&ui, example, is_done));
     let line = match suggestion {
         Some(suggestion) => html! { <div class="caption-bar tinted group">{ task }<p>{ suggestion }</p></div> },

@@ -20,6 +20,9 @@ extern "C" {
 
     fn stop();
 
+    /// Whether the visitor has come from the previous lesson without leaving Present.
+    pub fn continues() -> bool;
+
     /// The promises resolve to a message for the visitor if something has failed.
     #[wasm_bindgen(js_name = saveStagePicture)]
     fn save_stage_picture(name: &str) -> Promise;
@@ -79,9 +82,10 @@ async fn report_failure(ui: Ui, work: Promise) {
     }
 }
 
-/// Page Down, which is the main button of a clicker. In a lesson, it turns the page, or else plays the step's solution.
+/// Page Down, which is the main button of a clicker. In a lesson, it turns the page, or else skips the prediction
+/// or plays the solution.
 pub fn go_forward(ui: &Ui) {
-    let targets = [".lesson footer .next.primary", ".lesson footer .show-me", ".work:not(.in-lesson) .event.ahead"];
+    let targets = [".lesson footer .next.primary", ".lesson footer .forward", ".work:not(.in-lesson) .event.ahead"];
     match targets.iter().find_map(|target| query_all(&document_element(), target).into_iter().next()) {
         Some(target) => target.click(),
         None => ui.command(Action::Clock(ClockAction::Resume)),

@@ -36,7 +36,7 @@ test('the caption tells a failover, follows a rewind, and is the subtitle of Pre
   await pause(page);
   await button(page, 'Kill broker 2').click();
   await caption(page)
-    .getByText(/^Broker 2 was killed\. Writes to orders-\d wait .*: \d s left\.$/)
+    .getByText(/^Broker 2 was killed\. Writes to orders-\d, and those with acks=all to .* wait .*: \d s left\.$/)
     .waitFor();
   await setSpeed(page, 5);
   await button(page, 'Play').click();
@@ -137,3 +137,45 @@ for (const size of SIZES) {
     await takePicture(page, `lesson-${name}`);
   });
 }
+
+test('a clicker plays a lesson to its findings, and opens the next one in Present', { tag: '@long' }, async ({
+  page,
+}) => {
+  await page.setViewportSize({ width: 1280, height: 720 });
+  await page.goto('#/learn/replication-and-failover');
+  await button(page, 'Present').click();
+  // A press during a wait must not begin the step again.
+  await until(async () => {
+    if (await lesson(page).locator('.findings').isVisible()) return true;
+    await page.keyboard.press('PageDown');
+    await page.waitForTimeout(500);
+  });
+  await assertInSight(lesson(page).locator('.result, .findings li'), 'the end of the lesson');
+  await takePicture(page, 'present-findings');
+  await page.keyboard.press('PageDown');
+  await lesson(page).locator('.back:disabled').waitFor();
+  await button(page, 'Leave').waitFor();
+});
+
+test('a reload tells no story of its own', { tag: '@long' }, async ({ page }) => {
+  await page.goto(SANDBOX);
+  await waitForNewRecords(page);
+  await button(page, 'Kill broker 1').click();
+  await setSpeed(page, 5);
+  await caption(page).getByText('now leads').waitFor();
+  await pause(page);
+  await page.reload();
+  await broker(page, 1).getByText('down', { exact: true }).waitFor();
+  await caption(page).getByText('Broker 1 is down.').waitFor();
+  await page.locator('.event[title^="Broker 1 killed"]').waitFor();
+  assert.equal(await page.locator('.event[title^="Broker 1 fenced"]').count(), 1);
+});
+
+test('Tab leaves a log that gets new batches', { tag: '@long' }, async ({ page }) => {
+  await page.goto(SANDBOX);
+  const tape = page.getByRole('toolbar', { name: 'Batches of orders-0' });
+  await tape.locator('[tabindex="0"]').focus();
+  await tape.locator(':focus[tabindex="-1"]').waitFor();
+  await page.keyboard.press('Tab');
+  assert.equal(await tape.locator(':focus').count(), 0);
+});

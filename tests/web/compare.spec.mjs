@@ -75,13 +75,13 @@ test('results open their runs, and leave as a picture and as Markdown', { tag: '
   await page.getByText('Copied as Markdown').waitFor();
   const markdown = await page.evaluate(() => navigator.clipboard.readText());
   assert.match(markdown, /Isolate the leader of orders-0.*\| Acknowledged, then lost \|.*not the CPU.*#\/shared/s);
-  const picture = readFileSync(await download(page, button(page, 'Save picture')));
+  const picture = readFileSync(await download(page, button(page, 'Save a picture')));
   assert.equal(picture.toString('latin1', 1, 4), 'PNG');
 
   await lost.first().click();
   await page.getByText(`${withOne} acknowledged, then lost`).first().waitFor();
   await showTab(page, 'Metrics');
-  assert.ok(await download(page, button(page, 'Save picture')));
+  assert.ok(await download(page, button(page, 'Save a picture')));
   await button(page, 'Back to the results').click();
   await page.setViewportSize({ width: 390, height: 844 });
   await waitForResults(page);

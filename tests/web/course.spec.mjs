@@ -114,7 +114,7 @@ test('the index always leads to practice, which offers many questions in sets', 
   await page.getByRole('link', { name: 'All lessons' }).click();
   const finished = [...PATH, 'retention'].join('\n');
   const file = { name: 'lessons.txt', mimeType: 'text/plain', buffer: Buffer.from(finished) };
-  await page.getByLabel('Load from a file').setInputFiles(file);
+  await page.getByLabel('Open a file').setInputFiles(file);
   await page.getByRole('link', { name: 'Answer the questions' }).click();
   await page.getByText('0 of 12 answered').waitFor();
   for (const question of await page.getByRole('group').all()) await question.getByRole('button').first().click();
@@ -132,7 +132,7 @@ test('only the first answer of a review counts for practice, which a file keeps'
   const file = await download(page, page.getByRole('button', { name: 'Save as a file' }));
   await page.evaluate(() => localStorage.clear());
   assert.equal(await practiceAfter(page, 3), '');
-  await page.getByLabel('Load from a file').setInputFiles(file);
+  await page.getByLabel('Open a file').setInputFiles(file);
   await page.getByRole('region', { name: 'Practice' }).getByText('2 questions').waitFor();
   await assertAccessible(page, 'the index with practice');
 });

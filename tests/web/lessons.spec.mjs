@@ -230,7 +230,7 @@ test('a lesson leads from the index to its advice', { tag: '@long' }, async ({ p
   await page.evaluate(() => localStorage.clear());
   await page.reload();
   await page.getByText(/^0 of \d+ lessons done/).waitFor();
-  await page.getByLabel('Load from a file').setInputFiles(file);
+  await page.getByLabel('Open a file').setInputFiles(file);
   await page.getByText(/^1 of \d+ lessons done/).waitFor();
   await page.getByRole('link', { name: 'Sandbox' }).click();
   await waitForNewRecords(page);
@@ -282,7 +282,7 @@ test('links and progress with the former name of a lesson still work', { tag: '@
   assert.equal(await stored('programs first-program'), null);
 
   const file = { name: 'lessons.txt', mimeType: 'text/plain', buffer: Buffer.from('calm-rebalance') };
-  await page.getByLabel('Load from a file').setInputFiles(file);
+  await page.getByLabel('Open a file').setInputFiles(file);
   await page.getByText(/^2 of \d+ lessons done/).waitFor();
 
   await page.goto('#/learn/records-and-offsets');

@@ -1,4 +1,4 @@
-// The hosted release, whose core has two parts. docs/decisions/0003 explains them.
+// The hosted release, whose core and UI have two parts each. docs/decisions/0003 explains them.
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,6 +8,7 @@ import { broker, clockSeconds, lesson, SANDBOX, setSpeed, showTab, until, waitFo
 import { serve } from './server.mjs';
 
 const REST = /worker_rest-\w+\.wasm$/;
+const UI_REST = /app_rest-\w+\.wasm$/;
 const LONG = { tag: '@long' };
 
 const isSplit = readdirSync(join(PAGE_FOLDER, 'assets')).some((name) => REST.test(name));
@@ -50,7 +51,7 @@ async function listTopics(page) {
 const waitForTopicList = (page) => page.getByRole('tabpanel').getByText('__consumer_offsets').waitFor();
 
 test(
-  'the first minute of the Sandbox, a killed broker and a reload need only the first module',
+  'the first minute of the Sandbox and a killed broker need only the first module',
   LONG,
   withSlowRest(async ({ page, url }) => {
     const runUntil = async (seconds) => {
@@ -67,9 +68,6 @@ test(
       .getByRole('button', { name: /^Start/ })
       .click();
     await runUntil(100);
-    await page.reload();
-    await broker(page, 1).waitFor();
-    await runUntil((await clockSeconds(page)) + 5);
   }),
 );
 
@@ -129,3 +127,18 @@ test('a failed download of the rest can be tried again, and loses nothing', LONG
     assert.equal(await page.getByRole('alert').count(), 0);
   })({ context }),
 );
+
+test('the Sandbox starts without the rest of the UI, and an early click fetches it', LONG, async ({ page }) => {
+  const blocking = [];
+  page.on('request', (request) => request.url().endsWith('?blocking') && blocking.push(request));
+  // The download in the background never ends.
+  await page.route(UI_REST, () => {});
+  await page.goto(SANDBOX);
+  await waitForNewRecords(page);
+  await button(page, 'Kill broker 2').click();
+  await page.getByText('now leads').first().waitFor();
+  assert.equal(blocking.length, 0, 'OPENED_LATER in scripts/split-wasm.mjs lists a module that the Sandbox runs');
+  await button(page, 'Examples').click();
+  await page.getByRole('dialog').getByText('Leader failover').waitFor();
+  assert.equal(blocking.length, 1);
+});

@@ -173,8 +173,9 @@ test('the lessons of the first hour can be played by keyboard at 200 %', { tag: 
         await press('Predict first');
         await page.keyboard.press('Space');
       }
-      await lesson(page).locator('.show-me, .next.primary').first().waitFor();
-      if (await lesson(page).locator('.show-me').isVisible()) await press('Show me');
+      const showMe = lesson(page).getByRole('button', { name: 'Show me' });
+      await showMe.or(lesson(page).locator('.next.primary')).first().waitFor();
+      if (await showMe.isVisible()) await press('Show me');
       await lesson(page).locator('.next.primary').waitFor({ timeout: 120_000 });
       await press('Next');
       await until(async () => (await position()) !== step);

@@ -1,5 +1,5 @@
 //! What the page sends in the first minute of a visit. A hosted release starts from the code that these messages need,
-//! and downloads the rest in the background (`scripts/split-core.mjs`).
+//! and downloads the rest in the background (`scripts/split-wasm.mjs`).
 
 use std::iter::repeat_n;
 
@@ -11,21 +11,18 @@ use wasm_bindgen::prelude::wasm_bindgen;
 /// More than any lesson has.
 const LESSON_STEPS: usize = 6;
 
-/// Returns the encoded messages of each visit: a new Sandbox, its reload, and this lesson.
+/// Returns the encoded messages of each visit: a new Sandbox, and this lesson. A reload finds the rest in the cache.
 #[wasm_bindgen(js_name = firstVisits)]
 pub fn first_visits(lesson: &str) -> Array {
     let fast = || act("set-speed speed=10000%");
     let leave = [act("pause"), vec![ToWorker::Suspend, ToWorker::Resume]].concat();
     let sandbox = [start(Start::Stored), fast(), watch(8), kill_and_start(1), leave];
-    // On a busy machine, the rebuild of the history only catches up with a cluster that is paused.
-    let catch_up = [act("pause"), watch(16)].concat();
-    let reload = [start(Start::Stored), fast(), watch(3), kill_and_start(2), catch_up];
     let step = [command(Command::ShowSolution), fast(), watch(2), act("resume")].concat();
     let lesson = [start(Start::Lesson { file: lesson.into(), saved: None }), vec![step; LESSON_STEPS].concat()];
     let encode_all = |messages: Vec<ToWorker>| -> Array {
         messages.iter().map(|message| Uint8Array::from(encode(message).as_slice())).collect()
     };
-    [sandbox.concat(), reload.concat(), lesson.concat()].into_iter().map(encode_all).collect()
+    [sandbox.concat(), lesson.concat()].into_iter().map(encode_all).collect()
 }
 
 fn start(start: Start) -> Vec<ToWorker> {

@@ -71,7 +71,7 @@ fn export_buttons(ui: &Ui, state: &Rc<CompareState>, played: Option<&Rc<Comparis
                 { icon(icons::COPY) }{ "Copy as Markdown" }
             </button>
             <button class="button slim" {disabled} onclick={on_export(|_, report, _| report::save_picture(report))}>
-                { icon(icons::PICTURE) }{ "Save picture" }
+                { icon(icons::PICTURE) }{ "Save a picture" }
             </button>
             <button class="button slim" {disabled} aria-label="Share the comparison"
                 onclick={ui.on_open(Dialog::ShareComparison)}>

@@ -17,6 +17,8 @@ pub struct UntilProps {
 pub fn RunUntil(props: &UntilProps) -> Html {
     // The cluster keeps running, but the choices must not change while the visitor reads them.
     let choices = use_memo((), |()| props.choices.clone());
+    // The cluster keeps running, but each choice must match the condition that it has set.
+    let choices = use_state(|| choices.clone());
     let condition = use_state(|| choices.first().map(|(_, condition)| condition.clone()).unwrap_or_default());
     let onsubmit = OnSubmit::from(|form: Form| Some(Command::RunUntil(form.trimmed("condition").into())));
     let choose = condition.setter();
@@ -47,7 +49,7 @@ pub fn RunUntil(props: &UntilProps) -> Html {
 /// Conditions for the cluster's topics and groups.
 pub fn choices(screen: &Screen) -> Vec<(String, String)> {
     let now = screen.clock.now_micros / 1_000_000;
-    let mut choices = vec![("30 seconds have passed".to_owned(), format!("time() >= {}", now + 30))];
+    let mut choices = vec![(format!("the clock has reached {} s", now + 30), format!("time() >= {}", now + 30))];
     for topic in screen.topics.iter().filter(|topic| !topic.internal) {
         let name = &topic.name;
         let end = topic.partitions.iter().map(|partition| partition.high_watermark).sum::<i64>();

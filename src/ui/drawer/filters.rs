@@ -65,7 +65,7 @@ fn report_buttons(ui: &Ui, props: &HeadProps) -> Html {
     html! {
         <div class="group push">
             { slim_button("Copy as Markdown", on_report(|ui, report| copy_markdown(ui, report, None))) }
-            { slim_button("Save picture", on_report(|_, report| save_picture(report))) }
+            { slim_button("Save a picture", on_report(|_, report| save_picture(report))) }
         </div>
     }
 }

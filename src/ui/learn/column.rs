@@ -122,7 +122,9 @@ fn Column(props: &Props) -> Html {
     let earlier = index.checked_sub(1).and_then(|earlier| {
         Some((lesson.steps[earlier].prediction.as_ref()?, props.notes.predictions.get(&earlier).copied()))
     });
-    let wrong = earlier.filter(|(prediction, chosen)| chosen.is_some_and(|chosen| chosen != prediction.correct));
+    // A skipped prediction has a number without an answer.
+    let is_wrong = |prediction: &Choice, chosen| chosen != prediction.correct && chosen < prediction.answers.len();
+    let wrong = earlier.filter(|(prediction, chosen)| chosen.is_some_and(|chosen| is_wrong(prediction, chosen)));
     use_effect_with(wrong.map(|(prediction, _)| prediction.clone()), {
         let name = props.name.clone();
         move |wrong| {
@@ -333,6 +335,14 @@ fn buttons(ui: &Ui, props: &Props, course: Option<&Course>) -> Html {
     let show_hint = on_note(ui, notes, move |notes| *notes.hints.entry(index).or_default() += 1);
     let solve = ui.on_command(Command::ShowSolution);
     let reset = ui.on_command(Command::ResetStep);
+    // The solution rewinds the step, so a clicker must not choose it while the cluster only needs time.
+    let only_waits = step.tasks.get(props.progress.report.task).is_some_and(|task| task.solution.is_empty());
+    let needs_solution = !only_waits && !props.progress.is_solving;
+    let solve_class = classes!("button", "plain", needs_solution.then_some("forward"));
+    let no_answer = step.prediction.as_ref().map_or(0, |prediction| prediction.answers.len());
+    let skip_prediction = on_note(ui, notes, move |notes| {
+        notes.predictions.insert(index, no_answer);
+    });
     let can_continue = is_done && !props.awaits_prediction;
     let next_class = classes!("button", "next", can_continue.then_some("primary"));
     html! {
@@ -341,11 +351,12 @@ fn buttons(ui: &Ui, props: &Props, course: Option<&Course>) -> Html {
             if props.awaits_prediction {
                 // The question may be below the visible part of the text.
                 <button class="button plain" onclick={|_| focus_prediction()}>{ "Predict first" }</button>
+                <button class="button forward only-in-present" onclick={skip_prediction}>{ "Skip" }</button>
             } else if !is_done {
                 // A disabled button would lose the focus.
                 <button class="button plain" aria-disabled={(!has_hint).to_string()}
                     onclick={has_hint.then_some(show_hint)}>{ "Hint" }</button>
-                <button class="button plain show-me" title="Rewinds this step, and plays its solution" onclick={solve}>
+                <button class={solve_class} title="Rewinds this step, and plays its solution" onclick={solve}>
                     { "Show me" }
                 </button>
                 <button class="button plain" title="Rewinds to the start of this step" onclick={reset}>

@@ -56,7 +56,7 @@ pub fn Index(props: &IndexProps) -> Html {
                     <span role="status">{ *import_status }</span>
                     <button class="button plain slim" onclick={|_| export_progress()}>{ "Save as a file" }</button>
                     <label class="button plain slim">
-                        { "Load from a file" }<input class="sr-only" type="file" accept=".txt" onchange={load} />
+                        { "Open a file" }<input class="sr-only" type="file" accept=".txt" onchange={load} />
                     </label>
                     <Link to={Route::Write} classes="button plain slim">{ "Write your own lesson" }</Link>
                 </div>

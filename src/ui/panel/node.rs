@@ -31,7 +31,7 @@ pub fn node(app: &App, id: i32) -> Html {
         NodeState::Running => "running".to_owned(),
         NodeState::Starting => "starting".to_owned(),
         NodeState::Stopping => "stopping".to_owned(),
-        NodeState::Down => format!("down for {} s", node.down_seconds(now)),
+        NodeState::Down => node.downtime_text(now),
     };
     let mut figures = vec![KeyFigure::new("State", state).warn_if(node.state != NodeState::Running || node.is_fenced)];
     if node.state != NodeState::Down {

@@ -231,7 +231,7 @@ pub async fn add(ui: Ui, NewProject { store, name, editor, script }: NewProject)
         // The stage of an example needs the height.
         greeting.extend([Msg::CloseDrawer, Msg::ResetView(ViewChoice::with_stage(example.shows_flow()))]);
     } else {
-        greeting.push(Msg::Notify { text: format!("This is the new project {name}.").into(), is_error: false });
+        greeting.push(Msg::Notify { text: format!("{name} is now one of your projects.").into(), is_error: false });
     }
     if let Some(script) = script.filter(|script| Comparison::is_in(script)) {
         greeting.push(Msg::Compare(CompareMsg::Present { script, is_link: false }));

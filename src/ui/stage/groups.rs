@@ -181,7 +181,8 @@ fn MemberCard(props: &MemberProps) -> Html {
     let member = &props.member;
     let selection = Selection::Member { group: props.group.clone(), name: member.name().clone() };
     let anchor = format!("client:{}", member.actor.as_ref().unwrap_or(&member.client_id));
-    let class = classes!("card", "client", "stack", props.selected.then_some("selected"), member.silence.map(|_| "gone"));
+    let class =
+        classes!("card", "client", "stack", props.selected.then_some("selected"), member.silence.map(|_| "gone"));
     let shows_lag = ui.guide.explains("lag");
     let shows_read_count = ui.guide.is_lesson && member.processing.is_none() && member.silence.is_none();
     html! {

@@ -19,10 +19,7 @@ use crate::ui::elements::name_option;
 pub const SIDE_WIDTHS: f64 = 330.0 + 250.0;
 
 pub fn zone_head(ui: &Ui, site: &Site, zone: &Zone, now_micros: u64) -> Html {
-    let state = match site.down_seconds(now_micros) {
-        Some(seconds) => Some(format!("down for {seconds} s")),
-        None => zone.is_isolated.then(|| "isolated".to_owned()),
-    };
+    let state = site.downtime_text(now_micros).or_else(|| zone.is_isolated.then(|| "isolated".to_owned()));
     html! {
         <header>
             <h3 title={zone.name.clone()}>{ format!("Zone {}", zone.name) }</h3>

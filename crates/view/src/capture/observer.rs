@@ -46,7 +46,10 @@ pub struct Observer {
     /// The record count that the event of each loss shows, by loss id.
     losses: BTreeMap<u64, u64>,
     repeats: Repeats,
-    down_since: SmallMap<NodeId, Instant>,
+    /// The nodes that are down. A reload does not know since when.
+    down_since: SmallMap<NodeId, Option<Instant>>,
+    /// A reload adds the clients again, and stops the brokers that were down. That is no news to the visitor.
+    is_reloading: bool,
     rebalances: Rebalances,
     errors: Errors,
     /// Each client's last error, and how often it has occurred in a row.
@@ -93,9 +96,11 @@ impl Watcher for Observer {
         let text = "Reloaded. All nodes and clients have restarted, and rules and running commands have ended";
         self.events.add(world.now(), EventEntry::new(EventType::Reloaded, Subject::Page, text.to_owned()));
         self.check(world);
+        self.is_reloading = true;
     }
 
     fn check(&mut self, world: &World) {
+        self.is_reloading = false;
         self.rebalances.end_timed_out(world.now().as_micros());
         let (nodes, screen) = self.capture(world, false);
         for change in changes(&self.screen, &screen) {
@@ -232,7 +237,7 @@ impl Observer {
             let id = NodeId(node.id);
             let node = Rc::make_mut(node);
             (node.connections, node.requests) = self.exchanges.client_load(id);
-            node.down_since_micros = self.down_since.get(&id).map(|at| at.as_micros());
+            node.down_since_micros = self.down_since.get(&id).copied().flatten().map(|at| at.as_micros());
             let is_down = node.state == NodeState::Down;
             let unreachable_controller = controller.filter(|it| is_down || node.faults.cut_off.contains(&it.0));
             let session_end = unreachable_controller.and_then(|controller| world.broker_session_end(controller, id));
@@ -286,9 +291,13 @@ impl Observer {
             _ => None,
         };
         if let EventKind::NodeKilled { node, .. } | EventKind::NodeStopped { node } = event.kind {
-            self.down_since.insert(node, event.at);
+            self.down_since.insert(node, Some(event.at).filter(|_| !self.is_reloading));
         }
+        let is_repeated_by_reload = |kind| {
+            matches!(kind, EventType::ConsumerAdded | EventType::Fenced | EventType::Stopped | EventType::Killed)
+        };
         match entry {
+            Some(entry) if self.is_reloading && is_repeated_by_reload(entry.kind) => {}
             Some(entry) if entry.kind == EventType::Truncated => self.truncations.push(entry),
             Some(entry) => self.events.add(event.at, entry),
             None => {}

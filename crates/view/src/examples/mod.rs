@@ -3,7 +3,7 @@
 use crate::message::{EventEntry, EventType};
 
 /// The scripts have added all their clients by then.
-const SET_UP_MICROS: u64 = 2_000_000;
+pub const SET_UP_MICROS: u64 = 2_000_000;
 
 macro_rules! examples {
     ($($name:literal,)*) => {

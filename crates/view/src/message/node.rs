@@ -53,9 +53,12 @@ impl Node {
         format!("{} {}", if self.is_broker { "Broker" } else { "Controller" }, self.id)
     }
 
-    /// How long the node has been down.
-    pub fn down_seconds(&self, now_micros: u64) -> u64 {
-        self.down_since_micros.map_or(0, |since| now_micros.saturating_sub(since) / 1_000_000)
+    /// `down for 5 s`, or only `down` if the time is not known.
+    pub fn downtime_text(&self, now_micros: u64) -> String {
+        match self.down_since_micros {
+            Some(since) => format!("down for {} s", now_micros.saturating_sub(since) / 1_000_000),
+            None => "down".to_owned(),
+        }
     }
 }
 

@@ -25,7 +25,7 @@ pub fn site_rows(ui: &Ui, props: &ClusterProps, site: &Site, layouts: &[TopicLay
     let screen = &props.screen;
     let brokers = site.brokers.iter().map(|node| broker(ui, props, node, layouts, is_busy));
     let Some(zone) = &site.zone else { return html! { <key="">{ for brokers }</> } };
-    let is_down = site.down_seconds(screen.clock.now_micros).is_some();
+    let is_down = site.downtime_text(screen.clock.now_micros).is_some();
     let class = classes!("zone", is_down.then_some("down"), zone.is_isolated.then_some("isolated"));
     html! {
         <section key={format!("zone {}", zone.name)} {class} aria-label={format!("Zone {}", zone.name)}
@@ -66,7 +66,7 @@ pub fn broker_card(ui: &Ui, props: &ClusterProps, node: &Node, class: Classes, c
         NodeState::Running => ("on", String::new()),
         NodeState::Starting => ("busy", "starting".to_owned()),
         NodeState::Stopping => ("busy", "stopping".to_owned()),
-        NodeState::Down => ("off", format!("down for {} s", node.down_seconds(now))),
+        NodeState::Down => ("off", node.downtime_text(now)),
     };
     let state = ui.guide.explained_parts(&state).unwrap_or_default();
     // In the matrix, a box shows the zone.
@@ -138,7 +138,7 @@ fn replicas(props: &ClusterProps, node: &Rc<Node>, layout: &TopicLayout<'_>, is_
         };
         let consumers = layout.consumers.iter().filter(reads_here);
         let replica = partition.replicas.iter().find(|replica| replica.broker == node.id);
-        let state = replica.map(|replica| describe(partition, replica, node, props.screen.clock.now_micros));
+        let state = replica.map(|replica| describe(partition, replica, node));
         html! {
             <ReplicaCell key={format!("{}-{}", topic.name, partition.index)} line={layout.line + column} {detail}
                 topic={topic.name.clone()} partition={partition.clone()} tape={layout.tapes.get(column).cloned()}

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_view::message::{EventEntry, EventType, Group, Member, Ownership, Rebalance, Subject};
+use shore_view::message::{EventEntry, EventType, Group, Member, NodeState, Ownership, Rebalance, Subject};
 use shore_view::text;
 
 use super::state::describe_partitions;
@@ -61,7 +61,7 @@ fn tell_silence(cluster: Cluster<'_>, action: &EventEntry, member: &Member, caus
         false => format!("It keeps {} until its session expires.", join_names(partitions, "partition")),
     };
     // Its last heartbeat came before the kill. A new coordinator or a rebalance would begin the session again.
-    let has_disturbance = cluster.screen.brokers().any(|broker| broker.down_since_micros.is_some())
+    let has_disturbance = cluster.screen.brokers().any(|broker| broker.state == NodeState::Down)
         || cluster.after(action).any(|event| !matches!(event.subject, Subject::Client(_) | Subject::Transaction(_)));
     let timeout = member.silence.filter(|_| !has_disturbance).map(|silence| silence.session_timeout_seconds);
     let deadline = |seconds: u64| Deadline { micros: action.at_micros + seconds * 1_000_000, is_upper_bound: true };

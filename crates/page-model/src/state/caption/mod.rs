@@ -15,6 +15,7 @@ mod state;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
+use shore_view::examples::SET_UP_MICROS;
 use shore_view::message::{EventEntry, EventType, Outcome, Screen, Subject};
 
 pub use self::pace::Pacer;
@@ -132,7 +133,7 @@ impl<'a> Cluster<'a> {
     /// The newest event that a visitor or a script has caused. An action on a zone or on a whole cluster also has an
     /// event for each of its nodes.
     fn last_action(self) -> Option<&'a Rc<EventEntry>> {
-        let mut actions = self.newest_first().filter(|event| is_action(event.kind));
+        let mut actions = self.newest_first().filter(|event| is_action(event.kind) && !is_set_up(event));
         let newest = actions.next()?;
         let mut simultaneous = actions.take_while(|event| event.at_micros == newest.at_micros);
         let of_many = simultaneous.find(|event| matches!(event.subject, Subject::Zone(..) | Subject::Cluster(_)));
@@ -240,6 +241,10 @@ fn is_action(kind: EventType) -> bool {
             | EventType::ClientCrashed
             | EventType::Reloaded
     )
+}
+
+fn is_set_up(event: &EventEntry) -> bool {
+    event.kind == EventType::ConsumerAdded && event.at_micros <= SET_UP_MICROS
 }
 
 fn outcome_of(event: &EventEntry) -> Option<Outcome> {

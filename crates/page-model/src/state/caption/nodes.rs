@@ -49,9 +49,10 @@ fn tell_failure(cluster: Cluster<'_>, node: &Node, cause: String) -> Caption {
     // The events follow the screen by up to one check, and the outcome must not come before a loss is known.
     let mut own = events_of(cluster, node);
     let fencing = own.find(|event| matches!(event.kind, EventType::Fenced | EventType::Unfenced));
+    let has_just_failed = node.down_since_micros.is_some_and(|since| screen.clock.now_micros < since + 1_000_000);
     match fencing.filter(|event| node.is_fenced && event.kind == EventType::Fenced) {
         Some(fencing) => tell_failover(cluster, node, fencing),
-        None if node.is_fenced && node.state == NodeState::Down && node.down_seconds(screen.clock.now_micros) > 0 => {
+        None if node.is_fenced && node.state == NodeState::Down && !has_just_failed => {
             // The fencing has no event if no other broker was running at the time.
             let problem = describe_partitions(screen).unwrap_or_default();
             Caption { explanation: problem.explanation, is_waiting: true, ..with_facts(&problem.headline) }
@@ -67,12 +68,17 @@ fn tell_failure(cluster: Cluster<'_>, node: &Node, cause: String) -> Caption {
 fn explain_wait(screen: &Screen, node: &Node) -> String {
     const UNTIL: &str = "until its session expires and the controller fences it";
     let led = partitions_where(screen, |_, partition| partition.leader == node.id);
-    let is_in_isr = !partitions_where(screen, |_, partition| is_in_sync(partition, node) == Some(true)).is_empty();
+    let is_follower = |partition: &Partition| partition.leader != node.id && is_in_sync(partition, node) == Some(true);
+    let followed = partitions_where(screen, |_, partition| is_follower(partition));
     if !led.is_empty() && node.state == NodeState::Down {
-        format!("Writes to {} wait {UNTIL}.", join_names(led, "partition"))
+        let others = match followed.is_empty() {
+            true => String::new(),
+            false => format!(", and those with acks=all to {},", join_names(followed, "partition")),
+        };
+        format!("Writes to {}{others} wait {UNTIL}.", join_names(led, "partition"))
     } else if !led.is_empty() {
         format!("It leads {} without replicating, {UNTIL}.", join_names(led, "partition"))
-    } else if is_in_isr {
+    } else if !followed.is_empty() {
         format!("Writes with acks=all wait for its replicas, at most {UNTIL}.")
     } else {
         format!("It stays registered {UNTIL}.")

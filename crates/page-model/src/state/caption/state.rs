@@ -85,17 +85,26 @@ fn describe_work(screen: &Screen) -> String {
     }
     let mut clauses = Vec::new();
     if !producers.is_empty() {
-        let names = join_names(producers.iter().map(|producer| producer.name.to_string()), "producer");
-        let topics = join_names(producers.iter().map(|producer| producer.topic.to_string()), "topic");
+        let names = producers.iter().map(|producer| producer.name.to_string()).collect();
+        let topics = producers.iter().map(|producer| producer.topic.to_string()).collect();
+        let (names, topics) = name_clients_and_topics(names, "producer", topics);
         clauses.push(format!("{names} {} to {topics}", conjugate(producers.len(), "sends", "send")));
     }
     if !groups.is_empty() {
         let verb = conjugate(groups.len(), "reads", "read");
-        clauses.push(format!("{} {verb} {}", join_names(groups, "group"), join_names(read_topics, "topic")));
+        let (names, topics) = name_clients_and_topics(groups, "group", read_topics);
+        clauses.push(format!("{names} {verb} {topics}"));
     }
     if clauses.is_empty() {
         let running = screen.brokers().filter(|broker| broker.state == NodeState::Running).count();
         clauses.push(format!("{} {} running", text::count(running, "broker"), conjugate(running, "is", "are")));
     }
     format!("{}.", clauses.join(", and "))
+}
+
+/// Two lists of names would suggest which client has which topic, so several clients of several topics are counted.
+fn name_clients_and_topics(clients: Vec<String>, noun: &str, topics: Vec<String>) -> (String, String) {
+    let is_ambiguous = clients.len() > 1 && topics.iter().any(|topic| *topic != topics[0]);
+    let clients = if is_ambiguous { text::count(clients.len(), noun) } else { join_names(clients, noun) };
+    (clients, join_names(topics, "topic"))
 }

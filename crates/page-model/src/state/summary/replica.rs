@@ -43,7 +43,7 @@ impl ReplicaStatus {
 }
 
 /// Returns the status of a replica on `node`, and its text.
-pub fn describe(partition: &Partition, replica: &Replica, node: &Node, now_micros: u64) -> (ReplicaStatus, String) {
+pub fn describe(partition: &Partition, replica: &Replica, node: &Node) -> (ReplicaStatus, String) {
     let is_leader = partition.leader == replica.broker;
     let Some(log_end) = replica.log_end else { return (ReplicaStatus::Offline, "loading".into()) };
     let behind = partition.log_end - log_end;
@@ -57,7 +57,7 @@ pub fn describe(partition: &Partition, replica: &Replica, node: &Node, now_micro
             Some((from, to)) => (ReplicaStatus::Lossy, format!("Leader, {} lost", format_number(to - from))),
             None => (ReplicaStatus::Leader, "Leader".into()),
         },
-        _ if is_leader => (ReplicaStatus::Silent, format!("Leader, silent for {} s", node.down_seconds(now_micros))),
+        _ if is_leader => (ReplicaStatus::Silent, "Leader, down".to_owned()),
         NodeState::Down | NodeState::Starting => (ReplicaStatus::Offline, describe_lag("complete")),
         _ if replica.diverges_at.is_some() => (ReplicaStatus::Diverged, describe_lag("")),
         _ if partition.leader < 0 && behind == 0 => (ReplicaStatus::Leaderless, "cannot lead".into()),
@@ -160,7 +160,7 @@ mod tests {
         let diverged = |broker, log_end, at| Replica { diverges_at: Some(at), ..replica(broker, log_end, false) };
         let cases = [
             (1, replica(1, 1_242, true), running(1), ReplicaStatus::Leader, "Leader"),
-            (1, replica(1, 1_242, true), down(1), ReplicaStatus::Silent, "Leader, silent for 4 s"),
+            (1, replica(1, 1_242, true), down(1), ReplicaStatus::Silent, "Leader, down"),
             (1, replica(2, 1_242, true), running(2), ReplicaStatus::Follower, "in sync"),
             (1, replica(2, 1_240, true), running(2), ReplicaStatus::Follower, "2 behind, in sync"),
             (1, replica(2, 38, false), running(2), ReplicaStatus::OutOfSync, "1,204 behind"),
@@ -172,10 +172,10 @@ mod tests {
             (-1, replica(2, 1_240, false), running(2), ReplicaStatus::Leaderless, "cannot lead, 2 behind"),
         ];
         for (leader, replica, node, status, status_text) in cases {
-            assert_eq!(describe(&partition(leader), &replica, &node, 5_300_000), (status, status_text.to_owned()));
+            assert_eq!(describe(&partition(leader), &replica, &node), (status, status_text.to_owned()));
         }
         let unclean = Partition { lost: Some((1_242, 1_244)), ..partition(1) };
-        let status_text = describe(&unclean, &replica(1, 1_242, true), &running(1), 0);
+        let status_text = describe(&unclean, &replica(1, 1_242, true), &running(1));
         assert_eq!(status_text, (ReplicaStatus::Lossy, "Leader, 2 lost".to_owned()));
     }
 

@@ -38,9 +38,10 @@ impl Site {
         self.nodes().any(|node| (node.state == NodeState::Down) == are_down)
     }
 
-    /// For how long all nodes of the site have been down. `None` if any of them is not down.
-    pub fn down_seconds(&self, now_micros: u64) -> Option<u64> {
-        self.nodes().map(|node| node.down_seconds(now_micros)).min().filter(|_| !self.has_nodes(false))
+    /// Says for how long all nodes of the site have been down. `None` if any of them is not down.
+    pub fn downtime_text(&self, now_micros: u64) -> Option<String> {
+        let last = self.nodes().max_by_key(|node| node.down_since_micros).filter(|_| !self.has_nodes(false))?;
+        Some(last.downtime_text(now_micros))
     }
 
     fn nodes(&self) -> impl Iterator<Item = &Rc<Node>> {

@@ -1,4 +1,5 @@
-// Splits the core of a hosted release into a small first module and the rest. docs/decisions/0003 explains the rules.
+// Splits the core and the UI of a hosted release, each into a first module and the rest. docs/decisions/0003 explains
+// the rules.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,6 +10,25 @@ import { readFunctionSizes } from './wasm-sections.mjs';
 
 const CORE = 'worker_bg.wasm';
 const REST = 'worker_rest.wasm';
+const UI = 'app_bg.wasm';
+const UI_REST = 'app_rest.wasm';
+
+/** The Rust modules of the UI that a new Sandbox does not run until the visitor opens something. */
+const OPENED_LATER = [
+  /app::ui::(clusters|code|compare|dialogs|figure|flow|panel|schemas|security|topics)::\w+::/,
+  /app::ui::learn::(?!glossary)\w+::/,
+  /app::ui::drawer::(events|metrics|requests|runs|terminal|zones)::/,
+  /app::ui::live::(advice|connect|overview)::/,
+  /app::ui::projects::(add|dialogs|import)::/,
+  /app::ui::stage::(partition_row|send_form|topic_list)::/,
+  /shore_experiment::(import|report)::|shore_lesson::(challenge|code)::|pulldown_cmark::|serde_json::/,
+];
+
+/** A hook runs in each render of the page, also while its feature is closed. */
+const HOOK = /::use_\w+::(inner_fn|HookProvider)/;
+
+/** A smaller function can have been merged with an identical one of another module. */
+const MERGED_FUNCTION_BYTES = 300;
 
 /** A profile has a hash of the module, and then a number for each function, which is 0 unless it was called. */
 const PROFILE_HEADER_BYTES = 8;
@@ -55,16 +75,43 @@ export function splitCore(assets, names, lesson) {
   }
 }
 
+/** Replaces the UI in `assets` with its two parts. `names` has the name of each function that the UI defines. */
+export function splitUi(assets, names) {
+  const ui = join(assets, UI);
+  const sizes = readFunctionSizes(readFileSync(ui));
+  const isOpenedLater = (name) => OPENED_LATER.some((modules) => modules.test(name)) && !HOOK.test(name);
+  const later = [...names.keys()].filter(
+    (index) => isOpenedLater(names[index]) && sizes[index] >= MERGED_FUNCTION_BYTES,
+  );
+  run('wasm-split', [ui, `--split-funcs=${later.join()}`, '-o1', ui, '-o2', join(assets, UI_REST)]);
+
+  // These bindings are one function, which returns its exports at the end.
+  const extension = readPlaceholders().replace('export function provideRest', 'exports.provideRest = function');
+  const end = 'return Object.assign(__wbg_init';
+  const bindings = importPlaceholders(join(assets, 'app.js'), 'app');
+  writeFileSync(join(assets, 'app.js'), replaceInBindings(bindings, end, `${extension}\n${end}`));
+}
+
 /**
  * Lets the bindings load a core in two parts. Each function of the rest is at first a *placeholder*, which adds the rest
  * and then calls that function. A host supplies the rest with `provideRest`.
  */
 export function extendBindings(path) {
-  const imports = '"./worker_bg.js": import0,';
-  const bindings = readFileSync(path, 'utf8');
-  if (!bindings.includes(imports)) throw new Error(`wasm-bindgen's output has changed: ${path} lacks ${imports}`);
-  const extension = readFileSync(new URL('../www/placeholders.js', import.meta.url), 'utf8');
-  writeFileSync(path, bindings.replace(imports, `${imports} placeholder: placeholders,`) + extension);
+  writeFileSync(path, importPlaceholders(path, 'worker') + readPlaceholders());
+}
+
+function importPlaceholders(path, program) {
+  const imports = `"./${program}_bg.js": import0,`;
+  return replaceInBindings(readFileSync(path, 'utf8'), imports, `${imports} placeholder: placeholders,`);
+}
+
+function replaceInBindings(bindings, from, to) {
+  if (!bindings.includes(from)) throw new Error(`wasm-bindgen's output has changed: it lacks ${from}`);
+  return bindings.replace(from, () => to);
+}
+
+function readPlaceholders() {
+  return readFileSync(new URL('../www/placeholders.js', import.meta.url), 'utf8');
 }
 
 function recordProfile(assets, folder, lesson) {
@@ -77,7 +124,7 @@ function recordProfile(assets, folder, lesson) {
 /** Marks the functions whose names match, as if they had run. */
 function addMatches(profile, names, pattern) {
   if (!names.some((name) => pattern.test(name))) {
-    throw new Error(`no function name matches ${pattern}; adapt scripts/split-core.mjs to the compiler's names`);
+    throw new Error(`no function name matches ${pattern}; adapt scripts/split-wasm.mjs to the compiler's names`);
   }
   for (const [index, name] of names.entries()) if (pattern.test(name)) mark(profile, index);
 }
