@@ -35,7 +35,7 @@ export class Program {
     this.editor = new Editor(name, source, on);
     this.output = element(
       'div',
-      { className: 'output', role: 'log', ariaLabel: `Output of ${name}`, tabIndex: 0 },
+      { className: 'output newest-last', role: 'log', ariaLabel: `Output of ${name}`, tabIndex: 0 },
       this.#entries,
     );
     this.#on = on;

@@ -110,7 +110,7 @@ pub fn Page(props: &PageProps) -> Html {
 
     {
         let ui = ui.clone();
-        // Present, the selection and the dialog belong to the previous view, which the Back button can leave at any time.
+        // Present and the dialog belong to the previous view, which the Back button can leave at any time.
         use_effect_with(props.view.clone(), move |_| {
             move || {
                 ui.send(Msg::Present(false));
@@ -158,9 +158,10 @@ pub fn Page(props: &PageProps) -> Html {
         None => props.lesson.is_none().then(|| replay_progress(&ui, screen)),
     };
     let is_presenting = app.is_presenting && has_cluster;
+    let class = classes!("page", screen.clock.paused.then_some("paused"), is_presenting.then_some("presenting"));
     html! {
         <ContextProvider<Ui> context={ui.clone()}>
-            <div class={classes!("page", screen.clock.paused.then_some("paused"), is_presenting.then_some("presenting"))}>
+            <div {class}>
                 <Header clock={screen.clock} outage={screen.outage()} worker_state={app.worker_state.clone()}
                     cluster={screen.clusters.as_ref().map(|both| both.site(both.shown).name.clone())}
                     live={screen.live.clone()}

@@ -12,6 +12,7 @@ import {
   rows,
   SANDBOX,
   setSpeed,
+  showTab,
   until,
   waitForClock,
   waitForNewRecords,
@@ -169,6 +170,9 @@ test('a reload tells no story of its own', { tag: '@long' }, async ({ page }) =>
   await caption(page).getByText('Broker 1 is down.').waitFor();
   await page.locator('.event[title^="Broker 1 killed"]').waitFor();
   assert.equal(await page.locator('.event[title^="Broker 1 fenced"]').count(), 1);
+  await showTab(page, 'Events');
+  await rows(page).getByText('Reloaded.').waitFor();
+  assert.equal(await rows(page).getByText('Shutdown requested').count(), 0);
 });
 
 test('Tab leaves a log that gets new batches', { tag: '@long' }, async ({ page }) => {

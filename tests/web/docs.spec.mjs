@@ -3,6 +3,7 @@ import { readdirSync } from 'node:fs';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect as baseExpect, test } from '@playwright/test';
+import { assertAccessible } from './appearance.mjs';
 import { serve } from './server.mjs';
 
 const expect = baseExpect.configure({ timeout: 60_000 });
@@ -55,5 +56,26 @@ test('each document fits a phone', async ({ page }) => {
     await page.goto(`${server.url}docs/documents/${name}`);
     await expect(page.getByRole('heading', { level: 1 })).toBeVisible();
     await expect(page.locator('html'), name).toHaveJSProperty('scrollWidth', 360);
+  }
+});
+
+test('each document passes axe in both themes', async ({ page }) => {
+  const documents = readdirSync(`${DIST}/docs/documents`).map((name) => `documents/${name}`);
+  const [firstClass] = readdirSync(`${DIST}/docs/classes`);
+  for (const path of ['', ...documents, `classes/${firstClass}`]) {
+    await page.goto(`${server.url}docs/${path}`);
+    await expect(page.getByRole('heading', { level: 1 }).first()).toBeVisible();
+    await assertAccessible(page, path);
+  }
+});
+
+test('the page and the documentation link to each other', async ({ page, request }) => {
+  for (const path of ['use-in-tests/', 'docs/', 'docs/documents/Learn_Kafka.html']) {
+    await page.goto(server.url + path);
+    const links = await page.locator('header a, main a').evaluateAll((all) => all.map((link) => link.href));
+    expect(links, path).toContain(`${server.url}learn/`);
+    for (const link of new Set(links.filter((it) => it.startsWith(server.url)))) {
+      expect((await request.get(link)).status(), link).toBe(200);
+    }
   }
 });

@@ -12,6 +12,7 @@ import {
   tabTo,
   toolbar,
   unfold,
+  unfoldPanels,
   until,
   untilEqual,
   waitForDialogClose,
@@ -89,6 +90,54 @@ test('each dialog of the toolbar passes axe, and returns the focus', { tag: '@lo
     await waitForFocus(page, opener);
   }
 });
+
+/** A route, and for each of its dialogs the buttons that open it. */
+const OTHER_DIALOGS = [
+  ['a topic', '#/topics/orders', [['Import'], ['Export'], ['Delete'], ['Add partitions'], ['Edit configs']]],
+  [
+    'the panels',
+    SANDBOX,
+    [
+      ['Producer shop', 'Settings'],
+      ['Producer shop', 'Show as code'],
+      ['Consumer billing-1', 'Settings'],
+      ['billing', 'Settings'],
+      ['billing', 'Reset offsets'],
+      ['Partition 0', 'Reassign'],
+      ['Partition 0', 'Delete records'],
+    ],
+  ],
+  ['security', `${example('secured-cluster')}/security`, [['Add ACL'], ['Add user'], ['Add quota']]],
+  ['the schemas', `${example('avro-orders')}/schemas`, [['New version']]],
+  ['Compare', example('lost-writes'), [['Add a step'], ['Edit the end']]],
+  ['zones', example('zones'), [['Cluster', 'Latency between zones']]],
+  [
+    'two clusters',
+    example('regions'),
+    [
+      ['Cluster', 'MirrorMaker 2'],
+      ['Cluster', 'Link between the clusters'],
+    ],
+  ],
+  ['Connect', example('data-pipeline'), [['Run SQL'], ['Insert']]],
+];
+
+for (const [name, url, dialogs] of OTHER_DIALOGS) {
+  test(`the dialogs of ${name} pass axe`, { tag: '@long' }, async ({ page }) => {
+    await unfoldPanels(page);
+    await page.goto(url);
+    for (const openers of dialogs) {
+      for (const opener of openers) {
+        const named = (role) => page.getByRole(role, { name: opener, exact: true });
+        await named('button').or(named('menuitem')).last().press('Enter');
+      }
+      await unfold(page);
+      await assertAccessible(page, openers.join(', '));
+      await page.keyboard.press('Escape');
+      await waitForDialogClose(page);
+    }
+  });
+}
 
 test('the focus survives each control, and no sticky part hides it', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);

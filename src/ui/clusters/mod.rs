@@ -96,7 +96,7 @@ fn site(ui: &Ui, clusters: &Clusters, side: Side) -> Html {
                     </p>
                 }
             </header>
-            <div class="site-topics">
+            <div class="site-topics tiles">
                 { for site.topics.iter().take(MAX_TOPICS).map(|it| topic(ui, clusters, side, it)) }
             </div>
             if site.topics.is_empty() {
@@ -106,7 +106,7 @@ fn site(ui: &Ui, clusters: &Clusters, side: Side) -> Html {
                     { text::count(hidden_topics, "more topic") }
                 </button>
             }
-            <ul class="site-clients">{ for site.clients.iter().map(client) }</ul>
+            <ul class="site-clients tiles">{ for site.clients.iter().map(client) }</ul>
         </section>
     }
 }
@@ -153,7 +153,7 @@ fn topic(ui: &Ui, clusters: &Clusters, side: Side, topic: &SiteTopic) -> Html {
                 }
             </header>
             if shows_records {
-                <ol>{ for topic.lanes.iter().enumerate().map(lane) }</ol>
+                <ol class="stack">{ for topic.lanes.iter().enumerate().map(lane) }</ol>
             }
             if shows_records && topic.partitions > topic.lanes.len() {
                 <p>{ text::count(topic.partitions - topic.lanes.len(), "more partition") }</p>

@@ -36,7 +36,9 @@ pub fn CompareView(CompareProps { state }: &CompareProps) -> Html {
                 <Plan state={state.clone()} comparison={comparison.clone()} />
                 { results(&ui, state, comparison) }
             } else if let Some(error) = &state.error {
-                <p class="form-error tinted tone-bad" role="alert">{ format!("This comparison is invalid: {error}.") }</p>
+                <p class="form-error tinted tone-bad" role="alert">
+                    { format!("This comparison is invalid: {error}.") }
+                </p>
             }
         </section>
     }

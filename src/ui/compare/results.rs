@@ -35,9 +35,13 @@ pub fn results(ui: &Ui, state: &Rc<CompareState>, edited: &Rc<Comparison>) -> Ht
                 <span class="muted" role="status">{ caption }</span>
                 { export_buttons(ui, state, played.filter(|_| state.attempt.is_none())) }
             </header>
-            if let Some(error) = &state.error { <p class="form-error tinted tone-bad" role="alert">{ sentence(error) }</p> }
+            if let Some(error) = &state.error {
+                <p class="form-error tinted tone-bad" role="alert">{ sentence(error) }</p>
+            }
             if state.is_from_other_version {
-                <p class="banner row">{ "This link is from another version of kafka-shore, so the results can differ." }</p>
+                <p class="banner row">
+                    { "This link is from another version of kafka-shore, so the results can differ." }
+                </p>
             }
             if let Some(played) = played {
                 { table(ui, state, played) }

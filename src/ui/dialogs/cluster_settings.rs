@@ -1,4 +1,4 @@
-//! The settings of the whole cluster. The latency and the zones change in a running cluster, and the others need a new run.
+//! The settings of the whole cluster. The latency and the zones change in a running cluster, the others in a new run.
 
 use std::rc::Rc;
 

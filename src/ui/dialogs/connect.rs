@@ -75,7 +75,7 @@ pub fn NewConnector(props: &NewConnectorProps) -> Html {
             if preset.is_none() {
                 <label class="field"><span>{ "Kind" }</span><select {onchange}>{ for options }</select></label>
             }
-            <div {key} class="connector-fields" {oninput}>
+            <div {key} class="contents" {oninput}>
                 <Input label="Name" key={name.clone()} name="name" value={name.clone()} />
                 { config_field(connector_form::format(&config)) }
             </div>
@@ -100,7 +100,7 @@ pub fn EditConnector(props: &EditConnectorProps) -> Html {
     let delete = ui.on_open(Dialog::DeleteConnector(name.clone()));
     html! {
         <Frame title={format!("Connector {name}")} action="Change" wide=true onsubmit={on_put(Some(name.clone()))}>
-            if let Some(trace) = trace { <pre class="task-trace">{ trace }</pre> }
+            if let Some(trace) = trace { <pre class="text-error">{ trace }</pre> }
             { config_field(connector_form::format(config)) }
             if let Some(warning) = warning { <p class="small">{ warning }</p> }
             <p><button type="button" class="button slim" onclick={delete}>{ "Delete the connector" }</button></p>

@@ -30,9 +30,10 @@ pub fn gallery(ui: &Ui, can_create: bool) -> Html {
     html! {
         <Frame title="Examples">
             <p class="muted">{ consequence }</p>
-            <div class="examples">
+            <div class="examples tiles">
                 <>{ for EXAMPLES.iter().map(card) }</>
-                <button type="button" class="example empty card" onclick={on_open_example(ui, EMPTY_CLUSTER, can_create)}>
+                <button type="button" class="example empty card"
+                    onclick={on_open_example(ui, EMPTY_CLUSTER, can_create)}>
                     { icon(icons::PLUS) }
                     <b>{ "Empty cluster" }</b>
                     <span>{ "Three brokers, no topics and no clients" }</span>

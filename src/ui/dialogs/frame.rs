@@ -344,7 +344,10 @@ fn check_amount(props: &InputProps, unit: Unit, text: &str) -> Result<(), String
 /// Folds the fields that most visitors do not need.
 pub fn expert_settings(open: bool, fields: Html) -> Html {
     html! {
-        <details class="expert-settings" {open}><summary>{ "Expert settings" }</summary><div>{ fields }</div></details>
+        <details class="expert-settings" {open}>
+            <summary>{ "Expert settings" }</summary>
+            <div class="stack">{ fields }</div>
+        </details>
     }
 }
 

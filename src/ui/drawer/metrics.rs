@@ -140,7 +140,7 @@ fn ChartRow(props: &ChartProps) -> Html {
             <ul class="chart-values">
                 { for chart.series.iter().enumerate().map(|(index, series)| html! {
                     <li class={style(index)}>
-                        <span>{ series.name.clone() }</span>{ " " }<b>{ format(value(series)) }</b>
+                        <span class="truncate">{ series.name.clone() }</span>{ " " }<b>{ format(value(series)) }</b>
                         <small>{ format!("{peak_label} {}", format(series.peak())) }</small>
                     </li>
                 }) }

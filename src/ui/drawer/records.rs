@@ -94,7 +94,9 @@ fn SentRow(props: &RowProps) -> Html {
             <td class="wide">{ record.producer.clone() }</td>
             // A long name loses its start, because the number of the partition is at its end.
             <td class="mono wide">
-                <span class="real-name truncate" title={record.partition_name()}><bdi>{ record.partition_name() }</bdi></span>
+                <span class="real-name truncate" title={record.partition_name()}>
+                    <bdi>{ record.partition_name() }</bdi>
+                </span>
             </td>
             <td class="mono number wide">{ record.offset.map_or("none".into(), text::format_number) }</td>
             <td>{ record.content.as_ref().map(record_text::key) }</td>

@@ -27,14 +27,14 @@ pub fn ZoneTraffic(props: &ZoneTrafficProps) -> Html {
     html! {
         <div class="drawer-list zone-traffic" id="drawer-list" tabindex="0" role="tabpanel" aria-label="Metrics">
             <section>
-                <header>
+                <header class="apart">
                     <h3>{ "Traffic between zones" }</h3>
                     <p class="small muted">{ format!("Average of the last {} s", rates.seconds) }</p>
                 </header>
                 { routes(&props.zones, &rates) }
             </section>
             <section>
-                <header><h3>{ "Monthly cost" }</h3>{ pricing_fields(&ui, props.pricing) }</header>
+                <header class="apart"><h3>{ "Monthly cost" }</h3>{ pricing_fields(&ui, props.pricing) }</header>
                 { costs(&rates, props.pricing) }
                 <p class="small muted">{ props.pricing.assumptions() }</p>
             </section>

@@ -143,7 +143,7 @@ fn Container(ContainerProps { owner, is_shown }: &ContainerProps) -> Html {
             show(container.cast());
         }
     });
-    html! { <div class="code" ref={container}></div> }
+    html! { <div class="code contents" ref={container}></div> }
 }
 
 fn set_programs(owner: &CodeOwner) {

@@ -16,7 +16,7 @@ pub fn figure(screen: &Screen, id: &str) -> Html {
     };
     html! {
         <section class="assignment-figure stack" data-anchor={format!("group:{id}")} aria-label={format!("Group {id}")}>
-            <header>
+            <header class="apart">
                 <p><b>{ id }</b>{ " " }<span class="muted">{ group.state.to_lowercase() }</span></p>
                 <p>
                     { "Group epoch " }<b>{ group.generation }</b>

@@ -32,7 +32,7 @@ fn Diagram(props: &Props) -> Html {
     let shows_log = participants.len() == 2 && arrows.iter().any(|arrow| arrow.append.is_some());
     let rows = (0..arrows.len()).map(|index| row(&ui.guide, sequence, index, shows_log));
     html! {
-        <div class={classes!("sequence", shows_log.then_some("with-log"))} tabindex="0" role="group"
+        <div class={classes!("sequence", "newest-last", shows_log.then_some("with-log"))} tabindex="0" role="group"
             aria-label="Sequence diagram, oldest first" style={format!("--gaps:{}", participants.len().max(2) - 1)}>
             <div>
                 <div class="participants" aria-hidden="true">
@@ -99,7 +99,7 @@ fn log(append: &Append, is_anchored: bool) -> Html {
         }
     };
     html! {
-        <div class="appended" data-anchor={is_anchored.then_some("figure:log")}>
+        <div class="appended row well" data-anchor={is_anchored.then_some("figure:log")}>
             <>{ for append.batches.iter().map(batch) }</>
             if !append.is_new {
                 <b>{ "Appends nothing" }</b>

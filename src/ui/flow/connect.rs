@@ -60,11 +60,13 @@ pub fn connector(ui: &Ui, id: &Rc<str>, connector: &Rc<ConnectorNode>, attached:
                     </button>
                     <small>{ if connector.is_source { "Source" } else { "Sink" } }</small>
                 </header>
-                if let Some(problem) = &connector.problem { <p class="failure clamped" title={problem.clone()}>{ problem }</p> }
-                if let Some(warning) = &connector.warning {
-                    <p class="ignored" title={warning.clone()}>{ "Some configs have no effect" }</p>
+                if let Some(problem) = &connector.problem {
+                    <p class="failure clamped" title={problem.clone()}>{ problem }</p>
                 }
-                <footer>
+                if let Some(warning) = &connector.warning {
+                    <p class="text-warn" title={warning.clone()}>{ "Some configs have no effect" }</p>
+                }
+                <footer class="apart">
                     <span>{ &connector.summary }</span>
                     <button class="button slim" aria-label={format!("{label} {}", connector.name)} onclick={act}>
                         { label }

@@ -31,7 +31,7 @@ pub fn graph(ui: &Ui, state: &FlowState, flow: &Flow) -> Html {
         <>
             { layers(ui, state, &connected) }
             if !unconnected.is_empty() {
-                <div class="unconnected">{ for unconnected.iter().map(|it| node(ui, state, it)) }</div>
+                <div class="unconnected row">{ for unconnected.iter().map(|it| node(ui, state, it)) }</div>
             }
         </>
     }
@@ -88,7 +88,9 @@ fn client(ui: &Ui, id: &Rc<str>, client: &ClientNode, selection: Selection) -> H
                 <small>{ client.kind.clone() }</small>
             </header>
             <p>{ &client.summary }</p>
-            if let Some(error) = &client.error { <p class="failure clamped" title={error.clone()}>{ error.clone() }</p> }
+            if let Some(error) = &client.error {
+                <p class="failure clamped" title={error.clone()}>{ error.clone() }</p>
+            }
         </div>
     }
 }
@@ -147,7 +149,7 @@ fn operator(ui: &Ui, state: &FlowState, id: &Rc<str>, node: &OperatorNode) -> Op
             <button class="operator card" data-anchor={id.clone()} aria-pressed={is_selected.to_string()}
                 title={operator.code.clone()} {onclick}>
                 <b>{ &operator.method }</b>
-                if !operator.code.is_empty() { <code>{ &operator.code }</code> }
+                if !operator.code.is_empty() { <code class="truncate">{ &operator.code }</code> }
                 <small title="Since the current tasks have started">{ counts }</small>
                 if operator.dropped > 0 {
                     <small class="dropped">{ format!("{} dropped", operator.dropped) }</small>

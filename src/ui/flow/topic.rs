@@ -47,7 +47,7 @@ pub fn TopicCard(props: &TopicProps) -> Html {
                 { select_button(&ui, topic.name.clone(), Selection::Topic { name: topic.name.clone() }) }
                 <small>{ kind }</small>
             </header>
-            <ol>{ for topic.lanes.iter().enumerate().map(lane) }</ol>
+            <ol class="stack">{ for topic.lanes.iter().enumerate().map(lane) }</ol>
             if topic.partitions > 0 {
                 <p class="record-count">{ text::count(topic.records, "record") }</p>
             }

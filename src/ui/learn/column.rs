@@ -223,7 +223,7 @@ pub(super) fn sheet_toggle(is_folded: &UseStateHandle<bool>) -> Html {
 }
 
 pub(super) fn success_note(text: String) -> Html {
-    html! { <p class="success tinted tone-safe group">{ icon(icons::CHECK) }{ text }</p> }
+    html! { <p class="success tinted tone-safe group text-good">{ icon(icons::CHECK) }{ text }</p> }
 }
 
 /// A callback that changes the learner's notes.
@@ -251,7 +251,7 @@ fn prediction_form(ui: &Ui, props: &Props, step: &StepText) -> Html {
     };
     let is_revealed = !props.awaits_prediction && props.progress.report.step > index;
     html! {
-        <fieldset class="prediction stack" disabled={is_revealed}>
+        <fieldset class="prediction stack well" disabled={is_revealed}>
             <legend><small>{ "Predict" }</small>{ " " }{ inline(&prediction.question) }</legend>
             <>{ for prediction.answers.iter().enumerate().map(answer) }</>
         </fieldset>
@@ -263,7 +263,7 @@ fn prediction_result(prediction: &Choice, chosen: Option<usize>) -> Html {
     let wrong_answer = chosen.filter(|_| !is_correct).and_then(|chosen| prediction.answers.get(chosen));
     let introduction = if is_correct { "As you predicted: " } else { "Result: " };
     html! {
-        <div class="prediction result stack">
+        <div class="prediction result stack well">
             <p class="small muted">{ inline(&prediction.question) }</p>
             if let Some(answer) = wrong_answer {
                 <p><small>{ "You predicted: " }</small>{ inline(answer) }</p>

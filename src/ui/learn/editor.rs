@@ -86,7 +86,7 @@ pub fn Editor(props: &EditorProps) -> Html {
     let facts = shore_lesson::goal::fact_docs().map(|doc| html! { <li>{ super::markdown::inline(doc) }</li> });
     let route = Route::Lesson { name: format!("{SHARED_LESSON_PREFIX}{}", browser::to_base64(text.as_bytes())) };
     html! {
-        <div class="lesson-editor">
+        <div class="lesson-editor stack">
             <header>
                 <div>
                     <h2>{ "Write your own lesson or challenge" }</h2>

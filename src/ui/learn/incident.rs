@@ -142,7 +142,7 @@ fn causes(props: &Props, choice: &UseStateHandle<Option<usize>>) -> Html {
     html! {
         <>
             <div class="prose"><Markdown text={text.situation.clone()} /></div>
-            <fieldset class="prediction stack">
+            <fieldset class="prediction stack well">
                 <legend>{ "What is the cause?" }</legend>
                 <>{ for text.causes.iter().enumerate().map(cause) }</>
             </fieldset>
@@ -188,7 +188,7 @@ fn post_mortem(ui: &Ui, state: &IncidentState, course: Option<&Course>) -> Html 
             <h3>{ "Post-mortem" }</h3>
             <table class="table costs"><tbody>{ for impacts }</tbody></table>
             <p class="small muted">{ "These figures were sampled once per second." }</p>
-            <div class="run-report stack"><ol>{ for report.steps.iter().map(|it| step(ui, it, true)) }</ol></div>
+            <div class="run-report stack well"><ol>{ for report.steps.iter().map(|it| step(ui, it, true)) }</ol></div>
             <section class="production stack">
                 <h3>{ "In production" }</h3>
                 <div class="prose"><Markdown text={text.advice.clone()} /></div>

@@ -115,18 +115,14 @@ fn challenges(entries: &[Entry], finished: &[String]) -> Html {
 
 fn lesson(entry: &Entry, finished: &[String]) -> Html {
     let language = entry.language().map(|language| format!(" ({language})")).unwrap_or_default();
-    item(
-        entry,
-        full_title(entry) + &language,
-        format!("{} {}\u{a0}min", entry.header.question, entry.header.minutes),
-        finished,
-    )
+    let question = format!("{} {}\u{a0}min", entry.header.question, entry.header.minutes);
+    item(entry, full_title(entry) + &language, question, finished)
 }
 
 fn item(entry: &Entry, title: String, subtitle: String, finished: &[String]) -> Html {
     let is_done = finished.contains(&entry.name);
     html! {
-        <li onclick={|_| saved::set_follows_path(false)}>
+        <li title={subtitle.clone()} onclick={|_| saved::set_follows_path(false)}>
             <Link to={Route::Lesson { name: entry.name.clone() }}>
                 if is_done { { icon(icons::CHECK) } } else { <i></i> }
                 <span><b>{ title }</b>{ " " }<small>{ subtitle }</small></span>

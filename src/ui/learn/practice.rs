@@ -34,7 +34,7 @@ pub fn Practice(props: &PracticeProps) -> Html {
         }
     });
     html! {
-        <div class="review">
+        <div class="review stack">
             <header>
                 <div>
                     <h2>{ "Practice" }</h2>

@@ -63,7 +63,7 @@ fn progress(course: &Course) -> Html {
     }
     let lessons = done.iter().filter(|entry| entry.kind == Kind::Lesson).count();
     let summary = format!("{} and {} done", text::count(lessons, "lesson"), text::count(total - lessons, "challenge"));
-    html! { <p class="all-done group">{ icon(icons::CHECK) }{ summary }</p> }
+    html! { <p class="group text-good">{ icon(icons::CHECK) }{ summary }</p> }
 }
 
 fn checklist(course: &Course) -> Html {

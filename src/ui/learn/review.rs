@@ -40,7 +40,7 @@ pub fn Review(props: &ReviewProps) -> Html {
         question(index, &card, asked, &chosen)
     };
     html! {
-        <div class="review">
+        <div class="review stack">
             <header><div><p class="chapter-name">{ &chapter.title }</p><h2>{ "Review" }</h2></div></header>
             <>{ for chapter.review.iter().enumerate().map(item) }</>
             <footer class="group">
@@ -75,7 +75,7 @@ pub fn question(index: usize, card: &Card, question: &Question, chosen: &UseStat
         html! { <button class="answer card" aria-pressed={is_chosen.to_string()} {onclick}>{ inline(text) }</button> }
     };
     html! {
-        <fieldset class="prediction stack">
+        <fieldset class="prediction stack well">
             <legend>{ inline(&question.choice.question) }</legend>
             <>{ for question.choice.answers.iter().enumerate().map(answer) }</>
             <div role="status">

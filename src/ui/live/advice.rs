@@ -150,7 +150,7 @@ pub fn Timeline(props: &TimelineProps) -> Html {
             { level("", ticks, "One mark is one heartbeat") }
             <ol>
                 { for timeline.rows.iter().map(|(micros, text)| html! {
-                    <li><time class="mono muted">{ time_text(*micros) }</time>{ text.clone() }</li>
+                    <li class="group"><time class="mono muted">{ time_text(*micros) }</time>{ text.clone() }</li>
                 }) }
             </ol>
         </figure>

@@ -18,7 +18,7 @@ use crate::ui::security::client_access;
 pub fn card_lines(client: &LiveClient, access: &ClientAccess) -> Html {
     html! {
         <>
-            <p class="small muted target software">{ client.software.as_deref().unwrap_or("software not reported") }</p>
+            <p class="small muted target wraps">{ client.software.as_deref().unwrap_or("software not reported") }</p>
             { client_access(access) }
             if !client.is_connected {
                 <p class="small muted">{ "disconnected" }</p>

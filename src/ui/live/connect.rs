@@ -64,9 +64,9 @@ pub fn ConnectCard(ConnectProps { live }: &ConnectProps) -> Html {
 /// Code with a button that copies `text`.
 pub fn copyable(text: &str, code: Html) -> Html {
     html! {
-        <div class="copyable">
+        <div class="copyable group">
             <pre>{ code }</pre>
-            <div><CopyButton label="Copy" text={text.to_owned()} /></div>
+            <div class="group"><CopyButton label="Copy" text={text.to_owned()} /></div>
         </div>
     }
 }

@@ -52,7 +52,7 @@ pub fn dialog(ui: &Ui, screen: &Screen, live: &LiveStatus) -> Html {
     };
     html! {
         <Frame title="Add a fault" action="Add the fault" {onsubmit}>
-            <ul class="active-faults stack">{ for live.rules.iter().map(remove) }</ul>
+            <ul class="active-faults stack wraps">{ for live.rules.iter().map(remove) }</ul>
             <p>{ "The fault hits the next requests of your real clients. The Events tab shows when." }</p>
             <label class="field"><span>{ "Client" }</span>
                 <select name="client">

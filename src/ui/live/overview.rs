@@ -65,9 +65,9 @@ fn findings(ui: &Ui, screen: &Screen) -> Html {
         <ul class="service-findings stack" aria-label="Findings">
             <>{ for open.iter().map(item) }</>
             if open.is_empty() {
-                <li class="muted">{ icon(icons::CHECK) }{ "No open findings" }</li>
+                <li class="muted row">{ icon(icons::CHECK) }{ "No open findings" }</li>
             } else if hidden > 0 {
-                <li>
+                <li class="row">
                     <button class="inline-link" onclick={show_advice.clone()}>
                         { text::count(hidden, "more finding") }
                     </button>

@@ -68,7 +68,7 @@ fn content(batch: &BatchDetails) -> Html {
 fn record(record: &RecordDetails) -> Html {
     html! {
         <li class="record card" key={record.offset}>
-            <header>
+            <header class="apart muted">
                 <b>{ text::format_number(record.offset) }</b>
                 <time class="small">{ text::timestamp(record.timestamp) }</time>
             </header>

@@ -25,7 +25,7 @@ pub fn list(events: &[Rc<EventEntry>]) -> Html {
             { for events.iter().map(|event| html! {
                 <li key={event.id}>
                     <time class="mono small muted">{ time_text(event.at_micros) }</time>
-                    <p>{ event_text(event) }</p>
+                    <p class="wraps">{ event_text(event) }</p>
                 </li>
             }) }
         </ol>

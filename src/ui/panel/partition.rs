@@ -151,7 +151,7 @@ fn log(partition: &Partition, log_details: &PartitionDetails) -> Html {
                     }
                 }) }</>
             </svg>
-            <figcaption class="small">
+            <figcaption class="small row">
                 { for bar.states().iter().map(|state| legend_entry("segment", state.slug(), state.label())) }
                 { for marks.iter().map(|(slug, name, _)| legend_entry("at", slug, name)) }
             </figcaption>
@@ -229,7 +229,7 @@ fn segment(segment: &SegmentDetails) -> Html {
     let end_offset = text::format_number(segment.end_offset);
     html! {
         <li class="record card" key={segment.base_offset}>
-            <header>
+            <header class="apart muted">
                 <b>{ format!("{base_offset} to {end_offset}") }</b>
                 <span>{ text::size(segment.bytes) }{ if segment.active { ", active" } else { "" } }</span>
             </header>

@@ -121,17 +121,17 @@ fn RecordView(props: &RecordViewProps) -> Html {
             </div>
             if !record.is_marker() {
                 <section>
-                    <div class="with-format"><h3>{ "Key" }</h3>{ key_format }</div>
+                    <div class="with-format group apart"><h3>{ "Key" }</h3>{ key_format }</div>
                     { content(record.key.as_ref(), formats.key, "null") }
                 </section>
                 <section>
-                    <div class="with-format"><h3>{ "Value" }</h3>{ value_format }</div>
+                    <div class="with-format group apart"><h3>{ "Value" }</h3>{ value_format }</div>
                     { content(record.value.as_ref(), formats.value, null_value) }
                 </section>
                 if !record.headers.is_empty() {
                     <section>
                         <h3>{ "Headers" }</h3>
-                        <dl class="record-headers">
+                        <dl class="record-headers wraps">
                             { for record.headers.iter().map(|(name, value)| header(&ui, name, value.as_ref())) }
                         </dl>
                     </section>
@@ -146,7 +146,7 @@ fn failure(ui: &Ui, letter: &DeadLetter) -> Html {
     let cause = letter.stack_trace.as_deref().and_then(root_cause).filter(|cause| !is_repeated(cause));
     let original = letter.topic.as_deref().zip(letter.partition).zip(letter.offset);
     html! {
-        <section class="dead-letter stack">
+        <section class="stack wraps">
             if !letter.error.is_empty() { <p class="form-error tinted tone-bad">{ letter.error.clone() }</p> }
             if let Some(cause) = cause { <p class="small">{ format!("Caused by {}", text::shorten(cause, 300)) }</p> }
             if let Some(((topic, partition), offset)) = original {
@@ -202,7 +202,9 @@ fn content(content: Option<&Content>, format: Format, null: &'static str) -> Htm
         }
         Some(content) => html! {
             <>
-                <pre class="content code-block" tabindex="0" aria-label="Content">{ format::full(content, format) }</pre>
+                <pre class="content code-block" tabindex="0" aria-label="Content">
+                    { format::full(content, format) }
+                </pre>
                 if content.is_truncated() {
                     <p class="small muted">
                         { format!("The first {} of {}", size(content.bytes.len()), size(content.len)) }

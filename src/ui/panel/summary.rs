@@ -66,8 +66,8 @@ fn Group(props: &GroupProps) -> Html {
     };
     html! {
         <details key={props.title} class="panel-group" open={*starts_open} {ontoggle}>
-            <summary><h3>{ props.title }</h3><span class="small muted">{ &props.summary }</span></summary>
-            <div>{ props.children.clone() }</div>
+            <summary class="group"><h3>{ props.title }</h3><span class="small muted">{ &props.summary }</span></summary>
+            <div class="stack">{ props.children.clone() }</div>
         </details>
     }
 }

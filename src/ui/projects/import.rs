@@ -43,7 +43,9 @@ pub fn ImportDialog() -> Html {
                     { match import {
                         Ok(import) => what_is_built(import),
                         Err(_) if is_empty => html! { <p class="muted">{ "The preview appears here." }</p> },
-                        Err(error) => html! { <p class="form-error tinted tone-bad" role="alert">{ error.to_string() }</p> },
+                        Err(error) => html! {
+                            <p class="form-error tinted tone-bad" role="alert">{ error.to_string() }</p>
+                        },
                     } }
                 </section>
             </div>

@@ -71,7 +71,7 @@ pub fn SampleCard(props: &SampleProps) -> Html {
         }
     };
     html! {
-        <section class="card schema-card">
+        <section class="card schema-card wraps">
             <header>
                 <h3>{ format!("Record {} of {}", record.offset, text::partition(topic, record.partition)) }</h3>
                 <span class="small muted">{ format!("Its {part} has {}", text::count(content.len, "byte")) }</span>

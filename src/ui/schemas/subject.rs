@@ -25,7 +25,7 @@ pub fn details(ui: &Ui, subject: &SubjectDetails) -> Html {
             </header>
             <div class="evolution">
                 <div>
-                    <div class="versions" role="group" aria-label="Versions">
+                    <div class="versions tiles" role="group" aria-label="Versions">
                         { for subject.versions.iter().map(|version| version_button(version, subject)) }
                     </div>
                     { comparison(subject) }
@@ -102,7 +102,7 @@ fn comparison(subject: &SubjectDetails) -> Html {
     };
     let conflicts = subject.verdicts.iter().filter_map(|verdict| verdict.conflict.as_ref());
     html! {
-        <section class="card schema-card" data-anchor="figure:difference">
+        <section class="card schema-card wraps" data-anchor="figure:difference">
             <header><h3>{ title }</h3><p>{ for subject.verdicts.iter().map(verdict) }</p></header>
             { diff(&subject.diff) }
             <>{ for conflicts.map(|conflict| html! { <p class="conflict">{ conflict }</p> }) }</>
@@ -113,7 +113,8 @@ fn comparison(subject: &SubjectDetails) -> Html {
 fn rejection(ui: &Ui, change: &RejectedChange) -> Html {
     let time = text::clock_in_tenths(change.at_micros);
     html! {
-        <section class="card schema-card rejected-change" aria-label="Rejected change" data-anchor="figure:rejection">
+        <section class="card schema-card rejected-change wraps" aria-label="Rejected change"
+            data-anchor="figure:rejection">
             <header><h3>{ "Rejected change" }</h3><p class="tag tone-bad">{ "not compatible" }</p></header>
             <div>
                 <h4>{ format!("At {time}, a client proposed a successor of version {}", change.base_version) }</h4>

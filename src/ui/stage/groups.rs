@@ -69,7 +69,7 @@ pub fn GroupCard(props: &GroupProps) -> Html {
                     <b>{ live::name(&group.id) }</b>
                 </button>
                 if let Some(problem) = group.live.as_ref().and_then(|live| live.problem.clone()) {
-                    <span class="group small group-problem"><i class="dot dot-error"></i>{ problem }</span>
+                    <span class="group small group-problem text-error"><i class="dot dot-error"></i>{ problem }</span>
                 } else {
                     <span class="group small muted"><i class={classes!("dot", dot)}></i>{ state }</span>
                 }
@@ -288,7 +288,7 @@ fn last_records(member: &Member) -> Html {
     html! {
         <div class="last-handled stack" role="group" aria-label="Last records">
             { for member.last_handled.iter().map(|(offset, content)| html! {
-                <p>
+                <p class="group">
                     <code class="muted">{ text::format_number(*offset) }</code>
                     if let Some(content) = content {
                         { record_text::key(content) }{ record_text::value(content) }

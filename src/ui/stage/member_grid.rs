@@ -59,7 +59,7 @@ fn furthest_behind(ui: &Ui, group: &Group, member: &Rc<Member>) -> Html {
     let selection = Selection::Member { group: group.id.clone(), name: member.name().clone() };
     let partition = member.assignment.iter().max_by_key(|assigned| assigned.lag);
     html! {
-        <p class="furthest-behind small row">
+        <p class="furthest-behind small row apart text-warn">
             { select_button(ui, member.client_id.clone(), selection) }
             <b>{ format!("lag {}", text::format_number(lag_of(member))) }</b>
             <code>{ partition.map(|assigned| text::partition(&assigned.topic, assigned.partition)) }</code>

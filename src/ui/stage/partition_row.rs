@@ -119,7 +119,8 @@ pub fn PartitionRow(props: &PartitionRowProps) -> Html {
                     </span>
                 }
             </header>
-            <div class="record-tape" role="toolbar" aria-label={format!("Records of {name}")} onkeydown={move_focus}>
+            <div class="record-tape group well" role="toolbar" aria-label={format!("Records of {name}")}
+                onkeydown={move_focus}>
                 <>{ for (0..tape.cells.len()).map(|index| cell(&ui, props, &tape.cells, index)) }</>
                 if details.is_some() && tape.cells.is_empty() {
                     <span class="small muted">{ empty_text(partition) }</span>

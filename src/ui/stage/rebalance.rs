@@ -51,7 +51,7 @@ pub fn strip(rebalance: &Rebalance, group: &Group, now: u64, guide: &Guide) -> H
 
 fn small_figure(rebalance: &Rebalance, group: &Group, now: u64) -> Html {
     html! {
-        <figure class="rebalance strip stack" data-anchor={format!("rebalance:{}", group.id)}
+        <figure class="rebalance strip stack well" data-anchor={format!("rebalance:{}", group.id)}
             aria-label={label(rebalance, now)}>
             <figcaption class="small">
                 <b>{ kind(rebalance) }{ " rebalance" }</b>{ ": " }{ interruption(rebalance, now) }

@@ -88,7 +88,7 @@ pub fn held_records(ui: &Ui, member: &Member) -> Html {
             { for member.held.iter().map(|record| html! {
                 <p class={classes!("held-record", "group", urgency(record.lock))}>
                     <code class="muted">{ text::format_number(record.offset) }</code>
-                    <span>{ record.text.as_ref().map(record_text::value) }</span>
+                    <span class="truncate">{ record.text.as_ref().map(record_text::value) }</span>
                     <b title="The time left on its lock">{ icon(icons::LOCK) }{ record.lock.seconds_left }{ " s" }</b>
                 </p>
             }) }

@@ -60,7 +60,7 @@ fn TopicList(ListProps { topics }: &ListProps) -> Html {
     };
     html! {
         <section class="topic-list card" aria-label="Topics on the stage">
-            <h2>{ "Topics " }<span class="muted">{ topics.len() }</span></h2>
+            <h2 class="group apart small">{ "Topics " }<span class="muted">{ topics.len() }</span></h2>
             <input type="search" placeholder="Filter" aria-label="Filter topics" {oninput} />
             <div>{ for rows.chunk_by(|(one, _), (other, _)| one == other).map(group) }</div>
             if rows.is_empty() { <p class="small muted">{ "No topic has this name" }</p> }
@@ -118,7 +118,7 @@ fn describe_topics(topics: &[Rc<str>]) -> String {
 fn other_clients(cards: Vec<Html>) -> Html {
     html! {
         if !cards.is_empty() && !live::source().has_real_load() {
-            <div class="other-clients"><h3>{ "On other topics" }</h3><>{ for cards }</></div>
+            <div class="other-clients tiles"><h3>{ "On other topics" }</h3><>{ for cards }</></div>
         }
     }
 }

@@ -112,7 +112,7 @@ fn TopicSidebar(props: &SidebarProps) -> Html {
     let add_partitions = ui.on_open(Dialog::CreatePartitions { topic: topic.name.clone() });
     let edit_configs = ui.on_open(Dialog::AlterConfigs { topic: topic.name.clone() });
     html! {
-        <div class="about">
+        <div class="about stack">
             <section aria-label="Partitions">
                 <header>
                     <h3>{ "Partitions" }</h3>

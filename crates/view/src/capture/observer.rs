@@ -68,6 +68,11 @@ pub fn ledger(world: &World) -> &Ledger {
     world.ledger().expect("the page's world keeps a ledger")
 }
 
+fn is_repeated_by_reload(kind: EventType) -> bool {
+    use EventType::{ConsumerAdded, Fenced, Killed, ShutdownRequested, Stopped};
+    matches!(kind, ConsumerAdded | ShutdownRequested | Fenced | Stopped | Killed)
+}
+
 impl Watcher for Observer {
     fn prepare(&mut self, world: &World, input: &Input) {
         if let Input::Act(addressed) = input {
@@ -100,11 +105,13 @@ impl Watcher for Observer {
     }
 
     fn check(&mut self, world: &World) {
-        self.is_reloading = false;
+        let is_reloading = std::mem::take(&mut self.is_reloading);
         self.rebalances.end_timed_out(world.now().as_micros());
         let (nodes, screen) = self.capture(world, false);
         for change in changes(&self.screen, &screen) {
-            self.events.add(world.now(), change);
+            if !(is_reloading && is_repeated_by_reload(change.kind)) {
+                self.events.add(world.now(), change);
+            }
         }
         self.refusals.mark_allowed(world, &mut self.events);
         self.add_losses(world);
@@ -293,9 +300,6 @@ impl Observer {
         if let EventKind::NodeKilled { node, .. } | EventKind::NodeStopped { node } = event.kind {
             self.down_since.insert(node, Some(event.at).filter(|_| !self.is_reloading));
         }
-        let is_repeated_by_reload = |kind| {
-            matches!(kind, EventType::ConsumerAdded | EventType::Fenced | EventType::Stopped | EventType::Killed)
-        };
         match entry {
             Some(entry) if self.is_reloading && is_repeated_by_reload(entry.kind) => {}
             Some(entry) if entry.kind == EventType::Truncated => self.truncations.push(entry),

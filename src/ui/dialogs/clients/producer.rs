@@ -123,7 +123,7 @@ fn format_fields(spec: &ProducerSpec) -> Html {
     let formats = [("plain", "JSON or text, without a schema"), ("avro", "Avro"), ("protobuf", "Protobuf")];
     let schema = spec.format.zip(spec.schema.as_ref()).map(|(format, text)| format.indent(text));
     html! {
-        <div class="value-format">
+        <div class="value-format contents">
             { select_field("format", "Value format", &formats, spec.format.map_or("plain", SchemaFormat::name)) }
             { schema_field("Writer schema", schema.unwrap_or_default(), Some("all fields of the generated records")) }
         </div>

@@ -191,7 +191,7 @@ impl Content {
         let schemas = self.source.schemas.as_deref().unwrap_or_default();
         let schema = schemas.iter().find(|schema| self.draft.encoding == Encoding::Schema(schema.value_type));
         html! {
-            <div class="value-format">
+            <div class="value-format contents">
                 { self.choice("Value as") }
                 if let Some(schema) = schema {
                     { field_table(&schema.fields) }

@@ -87,7 +87,7 @@ pub fn DeleteRecords(props: &DeleteRecordsProps) -> Html {
             </label>
             <input type="range" aria-label="Delete before offset" min={partition.log_start.to_string()}
                 max={partition.high_watermark.to_string()} value={offset.to_string()} {oninput} />
-            <p class="ends-of-range small muted row">
+            <p class="ends-of-range small muted row apart">
                 <span>{ format!("log start {}", text::format_number(partition.log_start)) }</span>
                 <span>{ format!("high watermark {}", text::format_number(partition.high_watermark)) }</span>
             </p>

@@ -65,7 +65,7 @@ fn pane(ui: &Ui, props: &PanesProps, numbers: &[u32], all: &[u32]) -> Option<Htm
     Some(html! {
         <div key={shown % 2} class={classes!("pane", is_current.then_some("focused"))}>
             { pane_header(ui, props, &view, numbers, all) }
-            <div class="terminal" onclick={focus}>
+            <div class="terminal newest-last" onclick={focus}>
                 <div key={shown}>
                     if shows_introduction {
                         <p class="terminal-note">

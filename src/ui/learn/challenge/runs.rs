@@ -37,7 +37,9 @@ pub fn results(ui: &Ui, state: &ChallengeState, test: &TestState) -> Html {
                 <div role="toolbar" aria-label="Runs">{ for (1..=RUNS).map(|number| cell(ui, state, number)) }</div>
             </div>
             if let Some(reason) = &test.error {
-                <p class="form-error tinted tone-bad" role="alert">{ format!("The test could not finish: {reason}.") }</p>
+                <p class="form-error tinted tone-bad" role="alert">
+                    { format!("The test could not finish: {reason}.") }
+                </p>
             }
             { state.run(state.selected_run).map(|run| report(ui, run, state.open_run == Some(run.number))) }
         </>
@@ -91,7 +93,7 @@ fn report(ui: &Ui, run: &Rc<RunReport>, is_open: bool) -> Html {
     verdicts.dedup();
     let toggle = on_open(ui, (!is_open).then_some(run));
     html! {
-        <div class="run-report stack" role="group" aria-label="Report">
+        <div class="run-report stack well" role="group" aria-label="Report">
             <h3>{ format!("Run {} ", run.number) }<small>{ summary }</small></h3>
             if run.steps.is_empty() {
                 <p class="muted">{ "This run had no faults." }</p>

@@ -67,7 +67,7 @@ fn line_list<'a>(
     let rows: Vec<Html> = lines.map(row).collect();
     let placeholder = rows.is_empty().then(|| html! { <p class="muted">{ empty_text }</p> });
     html! {
-        <div class="program-lines" tabindex="0" role="group" aria-label={label}>
+        <div class="program-lines newest-last" tabindex="0" role="group" aria-label={label}>
             <div>{ placeholder }<>{ for rows }</></div>
         </div>
     }

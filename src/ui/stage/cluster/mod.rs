@@ -99,7 +99,7 @@ fn first_shared(screen: &Screen) -> Option<(&Rc<str>, i32)> {
 
 pub fn rolling_restart(ui: &Ui, status: &Rc<str>) -> Html {
     html! {
-        <p class="rolling-restart small tinted group" role="status">
+        <p class="rolling-restart small tinted group apart" role="status">
             <span><b>{ "Rolling restart: " }</b>{ status.clone() }</span>
             <button class="button plain slim" onclick={ui.on_command(Action::RollingRestart(RestartAction::Cancel))}>
                 { "Cancel" }
