@@ -93,7 +93,7 @@ test('each dialog of the toolbar passes axe, and returns the focus', { tag: '@lo
 
 /** A route, and for each of its dialogs the buttons that open it. */
 const OTHER_DIALOGS = [
-  ['a topic', '#/topics/orders', [['Import'], ['Export'], ['Delete'], ['Add partitions'], ['Edit configs']]],
+  ['a topic', '#/topics/orders', [['Import'], ['Export'], ['Delete topic'], ['Add partitions'], ['Edit configs']]],
   [
     'the panels',
     SANDBOX,
@@ -101,7 +101,7 @@ const OTHER_DIALOGS = [
       ['Producer shop', 'Settings'],
       ['Producer shop', 'Show as code'],
       ['Consumer billing-1', 'Settings'],
-      ['billing', 'Settings'],
+      ['billing', 'Members and settings'],
       ['billing', 'Reset offsets'],
       ['Partition 0', 'Reassign'],
       ['Partition 0', 'Delete records'],
@@ -110,7 +110,7 @@ const OTHER_DIALOGS = [
   ['security', `${example('secured-cluster')}/security`, [['Add ACL'], ['Add user'], ['Add quota']]],
   ['the schemas', `${example('avro-orders')}/schemas`, [['New version']]],
   ['Compare', example('lost-writes'), [['Add a step'], ['Edit the end']]],
-  ['zones', example('zones'), [['Cluster', 'Latency between zones']]],
+  ['zones', example('zones'), [['Brokers', 'Cluster', 'Latency between zones']]],
   [
     'two clusters',
     example('regions'),
