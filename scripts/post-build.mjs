@@ -46,6 +46,7 @@ async function writeAssets() {
   await Promise.all([isRelease && prepareModules(), buildEditor(assets), hasPython && buildPython(assets)]);
   await bundle('worker_loader.js', { format: 'esm', alias: { worker: bindings } });
   rmSync(bindings);
+  await build({ entryPoints: [join(assets, 'app.js')], outdir: assets, allowOverwrite: true, minify: isRelease });
   await bundle('styles/index.css');
   copyFileSync(source('www/icons/shore.svg'), join(assets, 'shore.svg'));
   // src/ui/learn/course.rs splits this file again.

@@ -14,6 +14,7 @@ const binaryen = fileURLToPath(new URL('../xtask/binaryen', import.meta.url));
 const FAST_OPTIMIZATIONS = [
   '--remove-unused-names',
   '--remove-unused-brs',
+  '--optimize-instructions',
   '--vacuum',
   '--reorder-locals',
   '--duplicate-function-elimination',
