@@ -44,6 +44,7 @@ export function plugin(app) {
   app.renderer.on(PageEvent.END, (page) => {
     adaptContents(page, app.renderer.router, app.logger);
     replaceSearch(page, app.renderer.router);
+    improveAccessibility(page);
     checkOwnAnchors(page, app.logger);
   });
 }
@@ -65,9 +66,14 @@ class ShoreTheme extends DefaultTheme {
     const items = super.buildNavigation(project).flatMap((item) => (item.path ? item : item.children));
     return SECTIONS.map(({ heading, entries }) => ({
       text: heading,
-      children: entries.map(({ title }) => items.find(({ text }) => text === title)),
+      children: entries.map(({ title }) => withoutLinkInHeading(items.find(({ text }) => text === title))),
     }));
   }
+}
+
+/** The heading of a branch is a button, which must not contain a link. */
+function withoutLinkInHeading({ children, ...link }) {
+  return children ? { text: link.text, children: [{ ...link, text: 'Overview' }, ...children] } : link;
 }
 
 /** Returns the document or module of a file, if the site has one. */
@@ -138,6 +144,17 @@ function replaceSearch(page, router) {
     )
     .replace(/(<dialog id="tsd-search"[^>]*)>/, `$1 onclick="${close}">${elements.join('')}`)
     .replace('<div class="col-content"', `$& data-pagefind-weight="${weight}"`);
+}
+
+/** The theme has no main landmark, and its menus have no names. A Markdown table can have an empty heading. */
+function improveAccessibility(page) {
+  page.contents = page.contents
+    .replace('<div class="col-content"', '$& role="main"')
+    .replace('<div class="page-menu"', '$& role="navigation" aria-label="On this page"')
+    .replace('<nav id="tsd-sidebar-links"', '$& aria-label="Site"')
+    .replace('<nav class="tsd-navigation"', '$& aria-label="Documents"')
+    .replace('<h4>Hierarchy', '<h4 aria-level="2">Hierarchy')
+    .replaceAll('<th></th>', '<td></td>');
 }
 
 /** TypeDoc checks only the anchors of links to other pages. */

@@ -47,7 +47,7 @@ export default {
     'typescript',
     'xml',
   ],
-  lightHighlightTheme: 'github-light-default',
+  lightHighlightTheme: 'github-light-high-contrast',
   darkHighlightTheme: 'github-dark-default',
   markdownItOptions: { html: true, linkify: false },
   markdownItLoader: adaptMarkdown,

@@ -74,7 +74,7 @@ fn the_caption_tells_each_story_in_stages() {
             ),
         ],
         &[
-            ("add-producer name=fast topic=t rate=2 acks=1", 1, "Normal: a was added to g."),
+            ("add-producer name=fast topic=t rate=2 acks=1", 1, "Quiet: fast and shop send to t, and g reads t."),
             (
                 "isolate of=1",
                 1,

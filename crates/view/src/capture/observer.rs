@@ -298,7 +298,7 @@ impl Observer {
             _ => None,
         };
         if let EventKind::NodeKilled { node, .. } | EventKind::NodeStopped { node } = event.kind {
-            self.down_since.insert(node, Some(event.at).filter(|_| !self.is_reloading));
+            self.down_since.insert(node, (!self.is_reloading).then_some(event.at));
         }
         match entry {
             Some(entry) if self.is_reloading && is_repeated_by_reload(entry.kind) => {}
