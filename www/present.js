@@ -5,7 +5,10 @@ import { download, savePicture } from './picture.js';
 const STAGE_WIDTH = 950;
 /** On a wider screen than this, the caption grows. */
 const TEXT_WIDTH = 1000;
-const FIT_INTERVAL_MS = 250;
+/** A class cannot scroll, so a wide screen shrinks the stage a little to show all of it. */
+const MIN_PROJECTOR_ZOOM = 0.9;
+const MIN_GROWTH = 1.1;
+const FIT_INTERVAL_MS = 500;
 const PICTURE_MARGIN = 24;
 const MAX_VIDEO_MS = 120_000;
 
@@ -13,7 +16,7 @@ const { style } = document.documentElement;
 const stageRegion = () => document.querySelector('#app .stage-region');
 
 let fitTimer;
-let fitted = { situation: '', zoom: 1 };
+let currentZoom = 0;
 let recorder;
 let awaitsPermission = false;
 let isOpeningNextLesson = false;
@@ -44,24 +47,33 @@ export function start() {
 export function stop() {
   clearInterval(fitTimer);
   stopRecording();
-  fitted = { situation: '', zoom: 1 };
+  currentZoom = 0;
   document.onfullscreenchange = null;
   if (document.fullscreenElement && !isOpeningNextLesson) document.exitFullscreen();
 }
 
-/** Cards grow and shrink all the time. So the zoom only decreases, until the window, the view or the step changes. */
+/** Cards grow and shrink all the time. So the zoom decreases at once, but increases only by a large step. */
 function fit() {
   const region = stageRegion();
-  const content = region?.querySelector('.stage, .flow, .clusters, .large-figure, .service');
-  if (!content) return;
-  const step = document.querySelector('.steps .now');
-  const stepIndex = step ? [...step.parentElement.children].indexOf(step) : -1;
-  const hasPrediction = document.querySelector('.only-in-present') !== null;
-  const situation = [innerWidth, innerHeight, content.classList[0], stepIndex, hasPrediction].join();
-  if (situation !== fitted.situation) fitted = { situation, zoom: innerWidth / STAGE_WIDTH };
-  else if (region.scrollHeight > region.clientHeight + 1) fitted.zoom *= region.clientHeight / region.scrollHeight;
-  style.setProperty('--zoom', Math.max(1, fitted.zoom).toFixed(2));
+  if (!region?.querySelector('.stage, .flow, .clusters, .large-figure, .service')) return;
   style.setProperty('--text-zoom', Math.max(1, innerWidth / TEXT_WIDTH).toFixed(2));
+  const { scrollLeft, scrollTop } = region;
+  const largest = findLargestZoom(region);
+  if (largest < currentZoom || largest > currentZoom * MIN_GROWTH) currentZoom = largest;
+  style.setProperty('--zoom', currentZoom);
+  region.scrollTo(scrollLeft, scrollTop);
+}
+
+/** The browser does not draw the attempts. */
+function findLargestZoom(region) {
+  const minZoom = innerWidth >= STAGE_WIDTH ? MIN_PROJECTOR_ZOOM : 1;
+  let zoom = innerWidth / STAGE_WIDTH;
+  while (zoom > minZoom) {
+    style.setProperty('--zoom', zoom);
+    if (region.scrollHeight <= region.clientHeight + 1) return zoom;
+    zoom *= Math.min(0.97, region.clientHeight / region.scrollHeight);
+  }
+  return minZoom;
 }
 
 /** The browser draws a copy of the stage and of the caption within an SVG image. */
@@ -73,11 +85,14 @@ export async function saveStagePicture(name) {
   copy.style.cssText = `zoom:${zoom};width:${region.offsetWidth}px;height:${region.scrollHeight}px;overflow:hidden`;
   for (const edges of copy.querySelectorAll('.edges')) edges.style.zoom = 1 / zoom;
   copy.querySelector('.internal > .button')?.remove();
-  const shownCaption = document.querySelector('#app .caption-bar:not(.welcome)');
-  const caption = shownCaption?.checkVisibility() ? shownCaption.cloneNode(true) : document.createElement('div');
+  // At the end of a lesson, its findings replace the caption.
+  const captions = document.querySelectorAll('#app .caption-bar:not(.welcome), .presenting .lesson .findings');
+  const shownCaption = [...captions].find((element) => element.checkVisibility());
+  const caption = shownCaption?.cloneNode(true) ?? document.createElement('div');
   for (const control of caption.querySelectorAll('.button, .chip')) control.remove();
   const captionHeight = shownCaption?.getBoundingClientRect().height ?? 0;
   caption.style.zoom = shownCaption?.currentCSSZoom;
+  caption.style.marginInline = 'var(--space-3)';
 
   // The style sheets choose by the classes of these ancestors.
   const [page, work] = ['#app .page', '#app .work'].map((selector) => document.querySelector(selector).cloneNode());

@@ -7,6 +7,7 @@ import {
   broker,
   dialog,
   download,
+  EMPTY_CLUSTER,
   lesson,
   pause,
   rows,
@@ -173,6 +174,25 @@ test('a reload tells no story of its own', { tag: '@long' }, async ({ page }) =>
   await showTab(page, 'Events');
   await rows(page).getByText('Reloaded.').waitFor();
   assert.equal(await rows(page).getByText('Shutdown requested').count(), 0);
+});
+
+test('a time without writes continues across a reload', { tag: '@long' }, async ({ page }) => {
+  await page.goto(SANDBOX);
+  await waitForNewRecords(page);
+  await button(page, 'Kill broker 2').click();
+  await button(page, 'Kill broker 3').click();
+  await waitForClock(page, 12);
+  await page.reload();
+  await waitForClock(page, 12);
+  await showTab(page, 'Runs');
+  const outcome = await page.getByText('s without writes').innerText();
+  assert.ok(Number.parseFloat(outcome) >= 20, outcome);
+});
+
+test('Examples warns that it replaces a shared cluster', { tag: '@long' }, async ({ page }) => {
+  await page.goto(EMPTY_CLUSTER);
+  await button(page, 'Examples').click();
+  await dialog(page).getByText('An example replaces this cluster').waitFor();
 });
 
 test('Tab leaves a log that gets new batches', { tag: '@long' }, async ({ page }) => {

@@ -7,7 +7,10 @@ import { dialog, download, lesson, open, practiceAfter, tape, until, untilEqual,
 
 test('the index searches titles, terms and configs', async ({ page }) => {
   await page.goto('#/learn');
-  await page.getByRole('link', { name: /^Log or queue\?.*\d\smin$/ }).waitFor();
+  await page
+    .getByTitle(/\d\smin$/)
+    .getByRole('link', { name: 'Log or queue?' })
+    .waitFor();
   await assertAccessible(page, 'the index');
   await takePicture(page, 'index', { fullPage: true });
   const results = page.getByRole('region', { name: 'Results' });

@@ -146,7 +146,10 @@ function replaceSearch(page, router) {
     .replace('<div class="col-content"', `$& data-pagefind-weight="${weight}"`);
 }
 
-/** The theme has no main landmark, and its menus have no names. A Markdown table can have an empty heading. */
+/**
+ * The theme has no main landmark, its menus have no names, it skips levels of headings, and it puts links into buttons.
+ * A Markdown table can have an empty heading.
+ */
 function improveAccessibility(page) {
   page.contents = page.contents
     .replace('<div class="col-content"', '$& role="main"')
@@ -154,6 +157,8 @@ function improveAccessibility(page) {
     .replace('<nav id="tsd-sidebar-links"', '$& aria-label="Site"')
     .replace('<nav class="tsd-navigation"', '$& aria-label="Documents"')
     .replace('<h4>Hierarchy', '<h4 aria-level="2">Hierarchy')
+    .replace('<h5 class="tsd-index-heading', '<h5 aria-level="2" class="tsd-index-heading')
+    .replaceAll(/<summary\b.*?<\/summary>/gs, (summary) => summary.replace(/<a href="#.*?<\/a>/s, ''))
     .replaceAll('<th></th>', '<td></td>');
 }
 

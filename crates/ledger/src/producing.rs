@@ -282,7 +282,7 @@ impl Ledger {
                 entry.add_event(now, RecordEvent::CutOff);
             });
         }
-        self.write_pauses.end_all();
+        self.write_pauses.end_short_pauses(now);
         self.clients = SmallMap::new();
         self.connections.clear();
     }

@@ -45,8 +45,10 @@ impl WritePauses {
         }
     }
 
-    pub fn end_all(&mut self) {
-        self.partitions.clear();
+    /// A reload cuts off the records that are on their way, which is no pause. An outage continues across it.
+    pub fn end_short_pauses(&mut self, now: Instant) {
+        const MIN_OUTAGE: Duration = Duration::from_secs(1);
+        self.partitions.retain(|_, writes| writes.failing_since.is_some_and(|since| now.since(since) >= MIN_OUTAGE));
     }
 
     /// The start of the pause that keeps a record waiting.

@@ -125,6 +125,21 @@ fn the_caption_tells_each_story_in_stages() {
 }
 
 #[test]
+fn the_caption_of_a_failover_tells_that_a_healthy_consumer_was_removed() {
+    let script = [
+        ("create-topic name=t assignment=1:2:3", 1),
+        ("add-producer name=shop topic=t rate=2", 0),
+        ("add-consumer name=a group=g topics=t session-timeout=6s", 10),
+        ("isolate of=a", 1),
+        ("kill-node node=1", 20),
+    ];
+    let mut cluster = Cluster::run(3, &script);
+    let screen = cluster.screen();
+    let caption = Caption::of(&screen, &cluster.0.watcher().events.iter().cloned().collect());
+    assert_eq!(caption.facts, "No acknowledged record was lost. g removed a member that had missed its heartbeats.");
+}
+
+#[test]
 fn the_sequence_diagram_tells_a_duplicate_from_an_idempotent_retry() {
     for (idempotence, offset, log) in [(false, 2, "0, 1, 2 duplicate"), (true, 1, "0, 1")] {
         let add_producer = format!("add-producer name=shop topic=t rate=0 idempotence={idempotence}");

@@ -8,7 +8,7 @@ use yew::prelude::*;
 use super::frame::Frame;
 use crate::ui::context::Ui;
 use crate::ui::icons::{self, icon};
-use crate::ui::projects::create_from_script;
+use crate::ui::projects::{create_from_script, is_in_project};
 use crate::ui::router::{HistoryEntry, Location, navigate};
 use crate::ui::site::Route;
 
@@ -22,14 +22,13 @@ pub fn gallery(ui: &Ui, can_create: bool) -> Html {
             </button>
         }
     };
-    let consequence = if can_create {
-        "Each example opens as a new project, so nothing of yours is replaced."
-    } else {
-        "An example replaces this cluster, which is in memory only."
-    };
     html! {
         <Frame title="Examples">
-            <p class="muted">{ consequence }</p>
+            if can_create && is_in_project() {
+                <p class="muted">{ "Each example opens as a new project, so nothing of yours is replaced." }</p>
+            } else {
+                <p class="tinted tone-warning">{ "An example replaces this cluster, which is in memory only." }</p>
+            }
             <div class="examples tiles">
                 <>{ for EXAMPLES.iter().map(card) }</>
                 <button type="button" class="example empty card"

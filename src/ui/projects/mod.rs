@@ -129,7 +129,7 @@ async fn confirm_write(ui: &Ui, write: Promise, failure: &str) -> bool {
 }
 
 /// Whether the page shows the tab's project, and not a lesson or a link.
-fn is_in_project() -> bool {
+pub fn is_in_project() -> bool {
     Location::current().route == Route::Sandbox
 }
 

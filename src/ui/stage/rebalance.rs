@@ -220,6 +220,7 @@ fn label(rebalance: &Rebalance, now: u64) -> String {
 /// Describes how many partitions had no consumer, and the longest such gap.
 fn interruption(rebalance: &Rebalance, now: u64) -> String {
     match rebalance.interruptions(now) {
+        (0, _) if rebalance.end_micros.is_none() => "no partition stopped yet".into(),
         (0, _) => "no partition stopped".into(),
         (stopped, longest) => {
             format!(

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use shore_page_model::state::summary::replica::health_summary;
 use shore_page_model::state::summary::topics;
 use shore_page_model::state::{Dialog, Msg, Selection};
-use shore_view::message::{Config, Outage, Screen, Topic};
+use shore_view::message::{Config, NodeState, Outage, Screen, Topic};
 use shore_view::text;
 use yew::prelude::*;
 
@@ -87,8 +87,11 @@ pub fn Breadcrumbs() -> Html {
 fn row(screen: &Screen, topic: &Rc<Topic>, defaults: &[Config]) -> Html {
     let bytes = topic.partitions.iter().map(|partition| partition.bytes).sum();
     let (health, problems) = health_summary([topic]);
+    let is_down = |broker| screen.node(broker).is_some_and(|node| node.state == NodeState::Down);
+    let has_dead_replica = topic.partitions.iter().flat_map(|it| &it.replicas).any(|replica| is_down(replica.broker));
     let (health_class, health_text) = match problems.as_str() {
         _ if !screen.has_controller_majority() => ("muted", "unknown: no controller quorum"),
+        "" if has_dead_replica => ("muted", "a broker is down, but not yet fenced"),
         "" => (health.slug(), "all in sync"),
         problems => (health.slug(), problems),
     };

@@ -303,6 +303,8 @@ impl App {
             Msg::ToggleControls => Rc::make_mut(&mut next.notes).shows_all_controls ^= true,
             Msg::SetFilter(filter) => next.filter = filter,
             Msg::ShowRecords { outcome, topic } => {
+                // Present has no drawer.
+                next.is_presenting = false;
                 next.show_tab(Tab::Records);
                 next.filter = Filter { outcome, topic, text: Rc::default(), ..next.filter };
             }

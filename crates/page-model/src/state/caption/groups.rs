@@ -53,6 +53,18 @@ pub(super) fn describe_last_rebalance(cluster: Cluster<'_>) -> Option<Caption> {
     Some(Caption { evidence: start_of(cluster, rebalance), ..waiting })
 }
 
+/// A failure of a broker can delay the heartbeats of a healthy consumer, which a visitor does not expect.
+pub(super) fn describe_expired_member(cluster: Cluster<'_>, failure: &EventEntry) -> Option<String> {
+    let is_expiry = |event: &&Rc<EventEntry>| event.kind == EventType::MemberRemoved { has_timed_out: true };
+    // An expiry with a cause is that of a consumer that was killed before.
+    let expiry = cluster.after(failure).filter(is_expiry).find(|event| event.cause.is_none())?;
+    let removal = format!("{} removed a member that had missed its heartbeats", expiry.subject.label());
+    Some(match repetition_since(cluster, &expiry.subject, expiry.at_micros) {
+        Some(repetition) => format!("{removal}, and {}.", repetition.text.replacen("Handled", "handled", 1)),
+        None => format!("{removal}."),
+    })
+}
+
 /// The coordinator has not noticed yet that the member's process is gone.
 fn tell_silence(cluster: Cluster<'_>, action: &EventEntry, member: &Member, cause: String) -> Caption {
     let partitions = partitions_of(member);
@@ -79,12 +91,7 @@ fn explain_rebalance(rebalance: &Rebalance) -> String {
 /// Who reads what after a rebalance. `None` if that was long ago.
 fn tell_outcome(cluster: Cluster<'_>, rebalance: &Rebalance) -> Option<Caption> {
     let group = cluster.screen.groups.iter().find(|group| group.id == rebalance.group)?;
-    let subject = Subject::Group(group.id.clone());
-    let is_repetition = |event: &&Rc<EventEntry>| {
-        let is_since_start = event.at_micros >= rebalance.start_micros;
-        is_since_start && event.subject == subject && matches!(event.kind, EventType::HandledTwice { .. })
-    };
-    let repetition = cluster.newest_first().find(is_repetition);
+    let repetition = repetition_since(cluster, &Subject::Group(group.id.clone()), rebalance.start_micros);
     let mut outcome = Caption::new(Tone::Normal, format!("{} has rebalanced.", group.id));
     outcome.facts = describe_assignment(group);
     outcome.evidence = repetition.cloned().or_else(|| start_of(cluster, rebalance));
@@ -93,6 +100,12 @@ fn tell_outcome(cluster: Cluster<'_>, rebalance: &Rebalance) -> Option<Caption> 
         outcome.facts = format!("{} {}.", outcome.facts, repetition.text.replacen("Handled", "The group handled", 1));
     }
     cluster.is_recent(rebalance.end_micros?).then_some(outcome)
+}
+
+/// The newest event of records that the group has handled twice.
+fn repetition_since<'a>(cluster: Cluster<'a>, group: &Subject, micros: u64) -> Option<&'a Rc<EventEntry>> {
+    let mut later = cluster.newest_first().filter(|event| event.at_micros >= micros);
+    later.find(|event| event.subject == *group && matches!(event.kind, EventType::HandledTwice { .. }))
 }
 
 fn describe_assignment(group: &Group) -> String {

@@ -244,7 +244,11 @@ fn is_action(kind: EventType) -> bool {
 }
 
 fn is_set_up(event: &EventEntry) -> bool {
-    event.kind == EventType::ConsumerAdded && event.at_micros <= SET_UP_MICROS
+    let is_addition = matches!(
+        (event.kind, &event.subject),
+        (EventType::ConsumerAdded, _) | (EventType::Started, Subject::Cluster(_))
+    );
+    is_addition && event.at_micros <= SET_UP_MICROS
 }
 
 fn outcome_of(event: &EventEntry) -> Option<Outcome> {

@@ -4,6 +4,7 @@ use std::rc::Rc;
 
 use shore_view::message::{EventEntry, EventType, Node, NodeState, Partition, Screen, Subject};
 
+use super::groups::describe_expired_member;
 use super::state::{describe_partitions, partitions_where};
 use super::{Caption, Cluster, Deadline, Tone, join_names};
 
@@ -27,7 +28,12 @@ pub(super) fn tell_story(cluster: Cluster<'_>, action: &EventEntry, node: &Node)
         }
         _ => return cluster.quote(action),
     };
-    Some(tell_failure(cluster, node, cause))
+    let mut story = tell_failure(cluster, node, cause);
+    // What stops the writes matters more, and a caption must stay short.
+    if let Some(expiry) = describe_expired_member(cluster, action).filter(|_| story.explanation.is_empty()) {
+        story.facts = format!("{} {expiry}", story.facts).trim_start().to_owned();
+    }
+    Some(story)
 }
 
 fn tell_failure(cluster: Cluster<'_>, node: &Node, cause: String) -> Caption {

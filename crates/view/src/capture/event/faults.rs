@@ -143,7 +143,7 @@ fn describe_cluster_action(action: &ClusterAction) -> EventEntry {
         ClusterAction::StopMirrorMaker => (MIRROR_MAKER, EventType::Stopped, "Stopped".to_owned()),
         ClusterAction::FailOver { from, delay } => {
             let delay = text::time_span(delay.as_millis() as i64);
-            (&**from, EventType::FailedOver, format!("Failed. Its clients start in the other cluster in {delay}"))
+            (&**from, EventType::FailedOver, format!("Failed. Its clients start in the other cluster after {delay}"))
         }
         ClusterAction::Start { name } => (&**name, repair, "Started again".to_owned()),
     };
