@@ -159,7 +159,7 @@ test('a clicker plays a lesson to its findings, and opens the next one in Presen
   await button(page, 'Leave').waitFor();
 });
 
-test('a reload tells no story of its own', { tag: '@long' }, async ({ page }) => {
+test('a reload does not repeat a failure, and the caption tells of the restart', { tag: '@long' }, async ({ page }) => {
   await page.goto(SANDBOX);
   await waitForNewRecords(page);
   await button(page, 'Kill broker 1').click();
@@ -169,6 +169,7 @@ test('a reload tells no story of its own', { tag: '@long' }, async ({ page }) =>
   await page.reload();
   await broker(page, 1).getByText('down', { exact: true }).waitFor();
   await caption(page).getByText('Broker 1 is down.').waitFor();
+  await caption(page).getByText('The reload has restarted the cluster').waitFor();
   await page.locator('.event[title^="Broker 1 killed"]').waitFor();
   assert.equal(await page.locator('.event[title^="Broker 1 fenced"]').count(), 1);
   await showTab(page, 'Events');
@@ -187,6 +188,18 @@ test('a time without writes continues across a reload', { tag: '@long' }, async 
   await showTab(page, 'Runs');
   const outcome = await page.getByText('s without writes').innerText();
   assert.ok(Number.parseFloat(outcome) >= 20, outcome);
+});
+
+test('a dialog cannot be edited while its request waits for the clock', { tag: '@long' }, async ({ page }) => {
+  await page.goto(SANDBOX);
+  await waitForNewRecords(page);
+  await pause(page);
+  await button(page, 'Add').click();
+  await page.getByRole('menuitem', { name: 'Topic' }).click();
+  await dialog(page).getByLabel('Name', { exact: true }).fill('payments');
+  await page.keyboard.press('Enter');
+  await dialog(page).getByText('The request is sent').waitFor();
+  assert.ok(await dialog(page).getByLabel('Name', { exact: true }).isDisabled());
 });
 
 test('Examples warns that it replaces a shared cluster', { tag: '@long' }, async ({ page }) => {

@@ -183,9 +183,12 @@ pub fn Frame(props: &FrameProps) -> Html {
         <dialog ref={node} {onclose} aria-label={props.title.clone()} class={classes!(props.wide.then_some("wide"))}>
             <form {onsubmit} novalidate=true oninput={update_equivalent.reform(drop)}>
                 <header><h2 tabindex={autofocus.then_some("-1")} {autofocus}>{ props.title.clone() }</h2></header>
-                <ContextProvider<LockedFields> context={LockedFields(props.locked)}>
-                    { props.children.clone() }
-                </ContextProvider<LockedFields>>
+                // An edit would not change the request that was sent.
+                <fieldset class="dialog-fields" role="none" disabled={waits_for_clock}>
+                    <ContextProvider<LockedFields> context={LockedFields(props.locked)}>
+                        { props.children.clone() }
+                    </ContextProvider<LockedFields>>
+                </fieldset>
                 if let Some(command) = (*equivalent).clone() {
                     <div class="commands stack">
                         <span class="small muted">{ caption(&command) }</span><CommandButton {command} />

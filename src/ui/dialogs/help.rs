@@ -61,7 +61,7 @@ pub fn Help() -> Html {
             </p>
             <p>
                 { "Click a batch, request, client or partition for details. The cluster stops when you close this \
-                   tab and continues when you open it again." }
+                   tab. When you open it again, its nodes restart, which takes some seconds on its clock." }
             </p>
             { legends_and_preferences() }
             { key_list(keys.iter()) }

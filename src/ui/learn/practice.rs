@@ -73,7 +73,7 @@ fn QuestionSet(props: &SetProps) -> Html {
     };
     let answered = chosen.iter().flatten().count();
     let status = match set.len() {
-        0 => "No question is waiting. Finish more lessons, or come back on another day.".to_owned(),
+        0 => "No question is waiting. Finish a lesson, or come back on another day.".to_owned(),
         count => format!("{answered} of {count} answered"),
     };
     let remaining = waiting.len() - set.len();

@@ -16,7 +16,7 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 
 use shore_view::examples::SET_UP_MICROS;
-use shore_view::message::{EventEntry, EventType, Outcome, Screen, Subject};
+use shore_view::message::{EventEntry, EventType, NodeState, Outcome, Screen, Subject};
 
 pub use self::pace::Pacer;
 use super::{App, Guide};
@@ -143,7 +143,7 @@ impl<'a> Cluster<'a> {
     /// `None` if the story is over.
     fn tell_story(self, action: &Rc<EventEntry>) -> Option<Caption> {
         let story = match (action.kind, &action.subject) {
-            (EventType::Reloaded, _) => None,
+            (EventType::Reloaded, _) => self.tell_reload(action),
             (EventType::ConsumerAdded | EventType::ClientStopped | EventType::ClientCrashed, Subject::Client(name)) => {
                 groups::tell_story(self, action, name)
             }
@@ -151,6 +151,18 @@ impl<'a> Cluster<'a> {
             _ => self.quote(action),
         }?;
         Some(Caption { evidence: story.evidence.or_else(|| Some(action.clone())), ..story })
+    }
+
+    /// A reload restarts the nodes, so a failover that was under way is suddenly over.
+    fn tell_reload(self, action: &EventEntry) -> Option<Caption> {
+        let mut state = state::describe(self.screen);
+        let has_node_down = self.screen.nodes.iter().any(|node| node.state == NodeState::Down);
+        if !has_node_down || !self.is_recent(self.last_change_after(action)) {
+            return None;
+        }
+        let note = "The reload has restarted the cluster, which took time on its clock.";
+        state.explanation = format!("{} {note}", state.explanation).trim_start().to_owned();
+        Some(state)
     }
 
     /// The action in the words of its event, followed by the state of the partitions.
