@@ -148,7 +148,7 @@ function replaceSearch(page, router) {
 
 /**
  * The theme has no main landmark, its menus have no names, it skips levels of headings, and it puts links into buttons.
- * A Markdown table can have an empty heading.
+ * A Markdown table can have an empty heading, and a wide one scrolls.
  */
 function improveAccessibility(page) {
   page.contents = page.contents
@@ -159,6 +159,7 @@ function improveAccessibility(page) {
     .replace('<h4>Hierarchy', '<h4 aria-level="2">Hierarchy')
     .replace('<h5 class="tsd-index-heading', '<h5 aria-level="2" class="tsd-index-heading')
     .replaceAll(/<summary\b.*?<\/summary>/gs, (summary) => summary.replace(/<a href="#.*?<\/a>/s, ''))
+    .replaceAll('<table>', '<table tabindex="0">')
     .replaceAll('<th></th>', '<td></td>');
 }
 
