@@ -133,7 +133,7 @@ fn the_caption_of_a_failover_tells_that_a_healthy_consumer_was_removed() {
         ("isolate of=a", 1),
         ("kill-node node=1", 20),
     ];
-    let mut cluster = Cluster::run(3, &script);
+    let cluster = Cluster::run(3, &script);
     let screen = cluster.screen();
     let caption = Caption::of(&screen, &cluster.0.watcher().events.iter().cloned().collect());
     assert_eq!(caption.facts, "No acknowledged record was lost. g removed a member that had missed its heartbeats.");
