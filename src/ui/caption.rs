@@ -14,7 +14,7 @@ use super::icons::{self, icon};
 use super::learn::saved;
 use super::live::clock::time_in_seconds;
 use super::router::{HistoryEntry, navigate};
-use super::site::Route;
+use super::site::{PageView, Route};
 use super::{browser, projects};
 
 pub const HEADLINE: &str = "A working Kafka cluster in this tab";
@@ -28,10 +28,11 @@ const FIRST_LESSON: &str = "records-and-offsets";
 pub struct CaptionProps {
     pub app: Rc<App>,
     pub start: Start,
+    pub view: PageView,
 }
 
 #[component]
-pub fn CaptionBar(CaptionProps { app, start }: &CaptionProps) -> Html {
+pub fn CaptionBar(CaptionProps { app, start, view }: &CaptionProps) -> Html {
     let ui = use_ui();
     let pacer = use_mut_ref(Pacer::default);
     let mut pacer = pacer.borrow_mut();
@@ -65,13 +66,14 @@ pub fn CaptionBar(CaptionProps { app, start }: &CaptionProps) -> Html {
     let is_done = done_at.borrow().is_some();
 
     let is_comparing = app.view() == View::Compare;
+    let shows_brokers = *view == PageView::Cluster && app.view() == View::Brokers;
     let has_story = caption.action.is_some() && caption.tone != Tone::Quiet;
     let suggestion = app.example.filter(|_| is_comparing || !(is_done || has_story)).map(Example::suggestion);
     let task = app.example.map(|example| task_chip(&ui, example, is_done));
     let line = match suggestion {
         Some(suggestion) => html! { <div class="caption-bar tinted group">{ task }<p>{ suggestion }</p></div> },
         None if is_comparing => Html::default(),
-        None if *is_first_visit && !has_fault && !app.is_presenting => headline(app, close_headline),
+        None if *is_first_visit && !has_fault && !app.is_presenting => headline(shows_brokers, close_headline),
         None => story(&ui, app, caption, task),
     };
     let announcement = if caption.tone == Tone::Quiet || is_comparing { String::new() } else { caption.text() };
@@ -142,12 +144,12 @@ fn find_example(start: &Start) -> Option<&'static Example> {
 }
 
 /// Says what this is, and leads to the first lesson. It never takes the focus.
-fn headline(app: &App, close: Callback<()>) -> Html {
+fn headline(shows_brokers: bool, close: Callback<()>) -> Html {
     let learn = |_| {
         saved::set_follows_path(true);
         navigate(&Route::Lesson { name: FIRST_LESSON.to_owned() }, HistoryEntry::Push);
     };
-    let offer = if app.view() == View::Brokers { " Or kill a broker below: you can rewind any change." } else { "" };
+    let offer = if shows_brokers { " Or kill a broker below: you can rewind any change." } else { "" };
     html! {
         <section class="caption-bar tinted welcome group" aria-label="Welcome">
             <h2>{ HEADLINE }</h2>

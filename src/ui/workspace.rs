@@ -62,7 +62,7 @@ pub fn workspace(ui: &Ui, props: &PageProps, app: &App, motion: &Motion) -> Html
         <main {class} tabindex="-1" data-challenge-pane={app.challenge.as_ref().map(|it| it.pane.name())}>
             { pane_tabs(ui, app) }
             { toolbar(ui, app, &props.view) }
-            <CaptionBar app={shared_app.clone()} start={props.start.clone()} />
+            <CaptionBar app={shared_app.clone()} start={props.start.clone()} view={props.view.clone()} />
             { main_region(ui, props, app, motion) }
             if shows_comparison {
                 <div class="time group" hidden=true></div>

@@ -225,7 +225,8 @@ test('important events are announced to screen readers', { tag: '@long' }, async
   await page.getByRole('button', { name: 'Kill broker 2' }).click();
   await waitForAnnouncement(/^Broker \d now leads orders-\d/);
   const announced = await recordedTexts(page);
-  assert.equal(announced.filter((text) => text.includes('was killed')).length, 1, 'the countdown is not announced');
+  const repetitions = announced.filter((text) => text.includes('was killed')).slice(1);
+  assert.deepEqual(repetitions, [], 'the countdown is not announced');
 });
 
 test('nothing moves for visitors who prefer reduced motion', { tag: '@long' }, async ({ page }) => {

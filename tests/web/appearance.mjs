@@ -14,8 +14,19 @@ export async function assertAccessible(page, what) {
 
 /** Runs in the page. Returns the violations that axe finds. */
 export async function axeViolations() {
-  const { violations } = await axe.run({ rules: { 'target-size': { enabled: true } } });
-  return violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html.slice(0, 160)}`));
+  const { violations } = await axe.run({ elementRef: true, rules: { 'target-size': { enabled: true } } });
+  // Axe takes a row that has scrolled under the heading of its table for a small target, or for a close neighbour.
+  const isScrolledOut = ({ element }) => {
+    const heading = element?.closest('tbody')?.parentElement.querySelector('thead th');
+    return (
+      Boolean(heading) && element.closest('tr').getBoundingClientRect().top < heading.getBoundingClientRect().bottom - 1
+    );
+  };
+  const isCausedByScrolling = (node) => [node, ...node.any.flatMap((check) => check.relatedNodes)].some(isScrolledOut);
+  return violations.flatMap(({ id, nodes }) => {
+    const real = nodes.filter((node) => id !== 'target-size' || !isCausedByScrolling(node));
+    return real.map(({ html }) => `${id}: ${html.slice(0, 160)}`);
+  });
 }
 
 /** Runs in the page. Returns the text that fails the WCAG AA contrast ratio. Axe cannot check blended colours. */

@@ -48,7 +48,7 @@ test('the cluster survives the loss of any broker', { tag: '@long' }, async ({ p
     // Its partitions have no leader until the controller notices.
     if (leads > 0) {
       await broker(page, id)
-        .getByText(/^Leader, silent/)
+        .getByText(/^Leader, down/)
         .first()
         .waitFor();
     }

@@ -202,6 +202,13 @@ test('a dialog cannot be edited while its request waits for the clock', { tag: '
   assert.ok(await dialog(page).getByLabel('Name', { exact: true }).isDisabled());
 });
 
+test('the headline offers to kill a broker only above the brokers', { tag: '@long' }, async ({ page }) => {
+  await page.goto(SANDBOX);
+  await caption(page).getByText('kill a broker below').waitFor();
+  await page.getByRole('link', { name: 'Topics', exact: true }).click();
+  await caption(page).getByText('3 minutes.', { exact: true }).waitFor();
+});
+
 test('Examples warns that it replaces a shared cluster', { tag: '@long' }, async ({ page }) => {
   await page.goto(EMPTY_CLUSTER);
   await button(page, 'Examples').click();

@@ -6,6 +6,8 @@ use super::{Caption, Tone};
 
 /// How long a stage stays at least, in real time.
 const READING_MILLIS: f64 = 3_000.0;
+/// The events follow the screen, so a wait can look different just before its outcome is known.
+const SETTLING_MILLIS: f64 = 1_500.0;
 /// Above this speed, a wait is over before anybody has read its explanation.
 const MAX_EXPLAINED_PERCENT: u32 = 500;
 
@@ -14,6 +16,8 @@ const MAX_EXPLAINED_PERCENT: u32 = 500;
 pub struct Pacer {
     shown: Caption,
     shown_since_millis: f64,
+    /// When the shown caption was last the current one.
+    current_at_millis: f64,
     /// [`App::jumps`](crate::state::App::jumps) at the last call.
     jumps: u32,
 }
@@ -28,12 +32,17 @@ impl Pacer {
         let has_jumped = std::mem::replace(&mut self.jumps, jumps) != jumps;
         let is_being_read = self.shown.tone != Tone::Quiet && now_millis - self.shown_since_millis < READING_MILLIS;
         let is_urgent = current.action > self.shown.action || current.tone == Tone::Loss;
-        if current.text() == self.shown.text() {
-            self.shown = current;
-        } else if !is_being_read || is_urgent || has_jumped || clock.paused {
-            self.shown = current;
+        let is_same_wait = current.is_waiting && self.shown.is_waiting && current.headline == self.shown.headline;
+        let is_settling = is_same_wait && now_millis - self.current_at_millis < SETTLING_MILLIS;
+        if current.text() != self.shown.text() {
+            let must_change = is_urgent || has_jumped || clock.paused;
+            if (is_being_read || is_settling) && !must_change {
+                return &self.shown;
+            }
             self.shown_since_millis = now_millis;
         }
+        self.shown = current;
+        self.current_at_millis = now_millis;
         &self.shown
     }
 }
@@ -56,6 +65,10 @@ mod tests {
             (3_300.0, 100, 1, stage(1, Tone::Normal, "rewound"), "rewound"),
             (3_400.0, 1_000, 1, waiting(3), "k"),
             (3_500.0, 1_000, 1, stage(3, Tone::Warning, "outcome"), "outcome"),
+            (4_000.0, 100, 1, waiting(4), "k why"),
+            (9_000.0, 100, 1, waiting(4), "k why"),
+            (9_100.0, 100, 1, Caption { explanation: "other".into(), ..waiting(4) }, "k why"),
+            (10_500.0, 100, 1, Caption { explanation: "other".into(), ..waiting(4) }, "k other"),
         ];
         let mut pacer = Pacer::default();
         for (millis, percent, jumps, current, expected) in steps {
