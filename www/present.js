@@ -5,7 +5,7 @@ import { download, savePicture } from './picture.js';
 const STAGE_WIDTH = 950;
 /** On a wider screen than this, the caption grows. */
 const TEXT_WIDTH = 1000;
-/** A class cannot scroll, so a wide screen shrinks the stage a little to show all of it. */
+/** An audience cannot scroll, so on a wide screen the stage may shrink a little to fit. */
 const MIN_PROJECTOR_ZOOM = 0.9;
 const MIN_GROWTH = 1.1;
 const FIT_INTERVAL_MS = 500;
@@ -64,7 +64,7 @@ function fit() {
   region.scrollTo(scrollLeft, scrollTop);
 }
 
-/** The browser does not draw the attempts. */
+/** Tries decreasing zooms until the stage fits. This happens within one frame, so nothing flickers. */
 function findLargestZoom(region) {
   const minZoom = innerWidth >= STAGE_WIDTH ? MIN_PROJECTOR_ZOOM : 1;
   let zoom = innerWidth / STAGE_WIDTH;

@@ -18,9 +18,9 @@ export async function axeViolations() {
   // Axe takes a row that has scrolled under the heading of its table for a small target, or for a close neighbour.
   const isScrolledOut = ({ element }) => {
     const heading = element?.closest('tbody')?.parentElement.querySelector('thead th');
-    return (
-      Boolean(heading) && element.closest('tr').getBoundingClientRect().top < heading.getBoundingClientRect().bottom - 1
-    );
+    if (!heading) return false;
+    const rowTop = element.closest('tr').getBoundingClientRect().top;
+    return rowTop < heading.getBoundingClientRect().bottom - 1;
   };
   const isCausedByScrolling = (node) => [node, ...node.any.flatMap((check) => check.relatedNodes)].some(isScrolledOut);
   return violations.flatMap(({ id, nodes }) => {

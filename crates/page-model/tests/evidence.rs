@@ -125,7 +125,7 @@ fn the_caption_tells_each_story_in_stages() {
 }
 
 #[test]
-fn the_caption_of_a_failover_tells_that_a_healthy_consumer_was_removed() {
+fn the_caption_of_a_failover_tells_that_a_running_consumer_was_removed() {
     let script = [
         ("create-topic name=t assignment=1:2:3", 1),
         ("add-producer name=shop topic=t rate=2", 0),

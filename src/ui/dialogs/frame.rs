@@ -184,7 +184,7 @@ pub fn Frame(props: &FrameProps) -> Html {
             <form {onsubmit} novalidate=true oninput={update_equivalent.reform(drop)}>
                 <header><h2 tabindex={autofocus.then_some("-1")} {autofocus}>{ props.title.clone() }</h2></header>
                 // An edit would not change the request that was sent.
-                <fieldset class="dialog-fields" role="none" disabled={waits_for_clock}>
+                <fieldset class="contents" role="none" disabled={waits_for_clock}>
                     <ContextProvider<LockedFields> context={LockedFields(props.locked)}>
                         { props.children.clone() }
                     </ContextProvider<LockedFields>>

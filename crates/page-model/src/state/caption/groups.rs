@@ -56,7 +56,7 @@ pub(super) fn describe_last_rebalance(cluster: Cluster<'_>) -> Option<Caption> {
 /// A failure of a broker can delay the heartbeats of a healthy consumer, which a visitor does not expect.
 pub(super) fn describe_expired_member(cluster: Cluster<'_>, failure: &EventEntry) -> Option<String> {
     let is_expiry = |event: &&Rc<EventEntry>| event.kind == EventType::MemberRemoved { has_timed_out: true };
-    // An expiry with a cause is that of a consumer that was killed before.
+    // The event has a cause only if the consumer was killed.
     let expiry = cluster.after(failure).filter(is_expiry).find(|event| event.cause.is_none())?;
     let removal = format!("{} removed a member that had missed its heartbeats", expiry.subject.label());
     Some(match repetition_since(cluster, &expiry.subject, expiry.at_micros) {

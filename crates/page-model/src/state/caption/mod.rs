@@ -155,11 +155,11 @@ impl<'a> Cluster<'a> {
 
     /// A reload restarts the nodes, so a failover that was under way is suddenly over.
     fn tell_reload(self, action: &EventEntry) -> Option<Caption> {
-        let mut state = state::describe(self.screen);
         let has_node_down = self.screen.nodes.iter().any(|node| node.state == NodeState::Down);
         if !has_node_down || !self.is_recent(self.last_change_after(action)) {
             return None;
         }
+        let mut state = state::describe(self.screen);
         let note = "The reload has restarted the cluster, which took time on its clock.";
         state.explanation = format!("{} {note}", state.explanation).trim_start().to_owned();
         Some(state)

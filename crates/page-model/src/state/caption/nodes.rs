@@ -29,8 +29,10 @@ pub(super) fn tell_story(cluster: Cluster<'_>, action: &EventEntry, node: &Node)
         _ => return cluster.quote(action),
     };
     let mut story = tell_failure(cluster, node, cause);
-    // What stops the writes matters more, and a caption must stay short.
-    if let Some(expiry) = describe_expired_member(cluster, action).filter(|_| story.explanation.is_empty()) {
+    // A caption that explains why writes stop is already long, so it leaves out the removed member.
+    if story.explanation.is_empty()
+        && let Some(expiry) = describe_expired_member(cluster, action)
+    {
         story.facts = format!("{} {expiry}", story.facts).trim_start().to_owned();
     }
     Some(story)

@@ -6,7 +6,7 @@ use super::{Caption, Tone};
 
 /// How long a stage stays at least, in real time.
 const READING_MILLIS: f64 = 3_000.0;
-/// The events follow the screen, so a wait can look different just before its outcome is known.
+/// How long a wait keeps its text. Events arrive after the screen, so the text can change just before the outcome.
 const SETTLING_MILLIS: f64 = 1_500.0;
 /// Above this speed, a wait is over before anybody has read its explanation.
 const MAX_EXPLAINED_PERCENT: u32 = 500;
