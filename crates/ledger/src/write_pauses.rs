@@ -45,7 +45,8 @@ impl WritePauses {
         }
     }
 
-    /// A reload cuts off the records that are on their way, which is no pause. An outage continues across it.
+    /// Called after a reload, which fails the records in flight. Those failures are not an outage, but an outage that
+    /// began earlier continues. They look alike, so the heuristic is that an outage has already lasted for a second.
     pub fn end_short_pauses(&mut self, now: Instant) {
         const MIN_OUTAGE: Duration = Duration::from_secs(1);
         self.partitions.retain(|_, writes| writes.failing_since.is_some_and(|since| now.since(since) >= MIN_OUTAGE));

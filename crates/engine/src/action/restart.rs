@@ -20,7 +20,7 @@ actions! {
         /// stays down for the `downtime`.
         "rolling-restart" => All { downtime: Option<Duration> = None },
         /// Divides the brokers among these racks, with a rolling restart. Without `racks`, removes the racks.
-        /// With as many names as brokers, such as `a,b,c,a,b,c`, each broker gets the rack at its position.
+        /// With one name for each broker, as in `a,b,c,a,b,c`, the first broker gets the first name, and so on.
         /// `selector` sets or removes the `replica.selector.class` that lets consumers fetch from followers.
         "assign-racks" => AssignRacks { racks: Vec<String> = Vec::new(), selector: Option<bool> = None },
         /// Ends a rolling restart. A broker that is stopping still starts again.
