@@ -1,5 +1,6 @@
 //! Small helpers around browser APIs.
 
+use gloo::events::EventListener;
 use gloo::file::futures::read_as_bytes;
 use gloo::file::{Blob, ObjectUrl};
 use gloo::utils::{document, document_element, window};
@@ -209,6 +210,7 @@ pub fn reveal_all(selector: &str) {
 }
 
 const THEME_KEY: &str = "kafka-shore theme";
+const PREFERS_DARK: &str = "(prefers-color-scheme: dark)";
 
 /// Applies and saves the theme, `light` or `dark`. Without a choice the page follows the system.
 pub fn set_theme(theme: &str) {
@@ -220,8 +222,14 @@ pub fn is_dark() -> bool {
     match document_element().get_attribute("data-theme").as_deref() {
         Some("dark") => true,
         Some("light") => false,
-        _ => matches_media("(prefers-color-scheme: dark)"),
+        _ => matches_media(PREFERS_DARK),
     }
+}
+
+/// Calls back when the system switches between light and dark, until the listener is dropped.
+pub fn on_system_theme_change(callback: impl Fn() + 'static) -> Option<EventListener> {
+    let query = window().match_media(PREFERS_DARK).ok()??;
+    Some(EventListener::new(&query, "change", move |_| callback()))
 }
 
 /// Calls back after the next frame is drawn, with the milliseconds that the frame took.

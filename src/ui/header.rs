@@ -125,6 +125,13 @@ fn skip_link(label: &'static str, target: &'static str) -> Html {
 #[component]
 pub fn ThemeButton() -> Html {
     let dark = use_state(browser::is_dark);
+    use_effect_with((), {
+        let dark = dark.clone();
+        move |()| {
+            let listener = browser::on_system_theme_change(move || dark.set(browser::is_dark()));
+            move || drop(listener)
+        }
+    });
     let onclick = {
         let dark = dark.clone();
         Callback::from(move |_| {

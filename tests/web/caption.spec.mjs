@@ -140,6 +140,20 @@ for (const size of SIZES) {
   });
 }
 
+test('in Present, the stage shrinks with the window, and grows again', { tag: '@long' }, async ({ page }) => {
+  const zoom = () => page.locator('.stage-region').evaluate((stage) => stage.currentCSSZoom);
+  // The window of a page in full screen cannot be resized.
+  await page.addInitScript(() => delete Element.prototype.requestFullscreen);
+  await page.setViewportSize({ width: 1920, height: 1080 });
+  await page.goto(SANDBOX);
+  await button(page, 'Present').click();
+  await until(async () => (await zoom()) > 1.5);
+  await page.setViewportSize({ width: 1920, height: 600 });
+  await until(async () => (await zoom()) < 1.2);
+  await page.setViewportSize({ width: 1920, height: 1080 });
+  await until(async () => (await zoom()) > 1.5);
+});
+
 test('a clicker plays a lesson to its findings, and opens the next one in Present', { tag: '@long' }, async ({
   page,
 }) => {

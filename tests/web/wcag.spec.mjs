@@ -197,6 +197,18 @@ test('with forced colours, the current tab, the high watermark and the time trac
   assert.equal(await style('[role=tab][aria-selected=true]', null, 'outlineStyle'), 'solid');
   assert.notEqual(await style('.replica.full', '::after', 'backgroundColor'), canvas);
   assert.notEqual(await style('.rail.elapsed', null, 'backgroundColor'), canvas);
+
+  // The background stays that of the system, so the labels on it must not change either.
+  const labelColour = await style('.throughput-label', null, 'color');
+  await page.getByRole('button', { name: 'Use dark theme' }).click();
+  assert.equal(await style('.throughput-label', null, 'color'), labelColour);
+});
+
+test('the name of the theme button follows the theme of the system', { tag: '@long' }, async ({ page }) => {
+  await page.goto(SANDBOX);
+  await page.getByRole('button', { name: 'Use dark theme' }).waitFor();
+  await page.emulateMedia({ colorScheme: 'dark' });
+  await page.getByRole('button', { name: 'Use light theme' }).waitFor();
 });
 
 test('the lessons of the first hour can be played by keyboard at 200 %', { tag: '@long' }, async ({ page }) => {

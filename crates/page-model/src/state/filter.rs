@@ -130,11 +130,10 @@ impl EventCategory {
         }
     }
 
-    /// The name of its colour.
+    /// The name of its colour. Faults have the colour of their marks on the time bar.
     pub const fn slug(self) -> &'static str {
         match self {
-            Self::Faults => "admin",
-            Self::DataLoss => "error",
+            Self::Faults | Self::DataLoss => "error",
             Self::Brokers => "metadata",
             Self::Partitions => "offsets",
             Self::Groups => "group",
