@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { takePicture, test } from './fixtures.mjs';
-import { assertInSight } from './layout.mjs';
+import { assertInSight, assertLayout } from './layout.mjs';
 import {
   broker,
   dialog,
@@ -139,6 +139,22 @@ for (const size of SIZES) {
     await takePicture(page, `lesson-${name}`);
   });
 }
+
+test('the narrowest columns with batches show "Leader" in full', { tag: '@long' }, async ({ page }) => {
+  const script = `shore-script 1
+create-topic name=orders partitions=3
+create-topic name=payments partitions=3
+@1s add-producer name=shop topic=orders rate=2
+add-producer name=till topic=payments rate=2
+add-consumer name=billing-1 group=billing topics=orders
+`;
+  await page.setViewportSize({ width: 806, height: 900 });
+  await page.goto(`#/shared/3/${Buffer.from(script).toString('base64url')}`);
+  const statuses = page.locator('.leader.batches .caption > span');
+  await until(async () => (await statuses.count()) === 6);
+  assert.ok(await statuses.evaluateAll((all) => all.every((it) => it.scrollWidth <= it.clientWidth)));
+  await assertLayout(page, 'two topics at 806 px');
+});
 
 test('in Present, the stage shrinks with the window, and grows again', { tag: '@long' }, async ({ page }) => {
   const zoom = () => page.locator('.stage-region').evaluate((stage) => stage.currentCSSZoom);
