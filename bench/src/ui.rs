@@ -9,7 +9,8 @@ use crate::brokers::{Broker, Kind, Storage};
 use crate::{BATCHES, Options, RECORDS, compare_producing};
 
 /// A `LiveRequest` of the session 1 with one `RequestFrame`.
-const FRAME_REQUEST: [u8; 3] = [1, 1, 1];
+/// A test in `crates/view/src/message/live.rs` checks these bytes.
+const FRAME_REQUEST: [u8; 3] = [1, 1, 0];
 const PAUSE: Duration = Duration::from_millis(100);
 
 pub fn bench(options: &Options) -> Result<(), String> {

@@ -191,3 +191,16 @@ pub struct HeartbeatLane {
     pub silences: Vec<(u64, u64)>,
     pub note: Rc<str>,
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::message::encode;
+
+    /// `bench/src/ui.rs` sends these bytes. It is in another workspace, and does not depend on this crate.
+    #[test]
+    fn the_benchmark_requests_a_frame() {
+        let request = LiveRequest { session: 1, messages: vec![ToBroker::RequestFrame] };
+        assert_eq!(encode(&request), [1, 1, 0]);
+    }
+}
