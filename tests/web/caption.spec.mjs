@@ -13,6 +13,7 @@ import {
   rows,
   SANDBOX,
   setSpeed,
+  sharedRoute,
   showTab,
   until,
   waitForClock,
@@ -141,15 +142,15 @@ for (const size of SIZES) {
 }
 
 test('the narrowest columns with batches show "Leader" in full', { tag: '@long' }, async ({ page }) => {
-  const script = `shore-script 1
-create-topic name=orders partitions=3
-create-topic name=payments partitions=3
-@1s add-producer name=shop topic=orders rate=2
-add-producer name=till topic=payments rate=2
-add-consumer name=billing-1 group=billing topics=orders
-`;
+  const actions = [
+    'create-topic name=orders partitions=3',
+    'create-topic name=payments partitions=3',
+    '@1s add-producer name=shop topic=orders rate=2',
+    'add-producer name=till topic=payments rate=2',
+    'add-consumer name=billing-1 group=billing topics=orders',
+  ];
   await page.setViewportSize({ width: 806, height: 900 });
-  await page.goto(`#/shared/3/${Buffer.from(script).toString('base64url')}`);
+  await page.goto(sharedRoute(3, actions));
   const statuses = page.locator('.leader.batches .caption > span');
   await until(async () => (await statuses.count()) === 6);
   assert.ok(await statuses.evaluateAll((all) => all.every((it) => it.scrollWidth <= it.clientWidth)));

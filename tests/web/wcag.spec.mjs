@@ -198,7 +198,7 @@ test('with forced colours, the current tab, the high watermark and the time trac
   assert.notEqual(await style('.replica.full', '::after', 'backgroundColor'), canvas);
   assert.notEqual(await style('.rail.elapsed', null, 'backgroundColor'), canvas);
 
-  // The background stays that of the system, so the labels on it must not change either.
+  // The system sets the background, so the page's theme must not change the colour of a label.
   const labelColour = await style('.throughput-label', null, 'color');
   await page.getByRole('button', { name: 'Use dark theme' }).click();
   assert.equal(await style('.throughput-label', null, 'color'), labelColour);

@@ -45,8 +45,8 @@ impl WritePauses {
         }
     }
 
-    /// Called after a reload, which fails the records in flight. Those failures are not an outage, but an outage that
-    /// began earlier continues. They look alike, so the heuristic is that an outage has already lasted for a second.
+    /// A reload fails the records in flight, which starts a pause even on a healthy partition. This ends those pauses.
+    /// As a heuristic, a pause of a second or more counts as a real outage, and continues after the reload.
     pub fn end_short_pauses(&mut self, now: Instant) {
         const MIN_OUTAGE: Duration = Duration::from_secs(1);
         self.partitions.retain(|_, writes| writes.failing_since.is_some_and(|since| now.since(since) >= MIN_OUTAGE));

@@ -20,7 +20,8 @@ actions! {
         /// stays down for the `downtime`.
         "rolling-restart" => All { downtime: Option<Duration> = None },
         /// Divides the brokers among these racks, with a rolling restart. Without `racks`, removes the racks.
-        /// With one name for each broker, as in `a,b,c,a,b,c`, the first broker gets the first name, and so on.
+        /// If `racks` has one name for each broker, the first broker gets the first name, and so on. Names may
+        /// repeat, as in `a,b,c,a,b,c`.
         /// `selector` sets or removes the `replica.selector.class` that lets consumers fetch from followers.
         "assign-racks" => AssignRacks { racks: Vec<String> = Vec::new(), selector: Option<bool> = None },
         /// Ends a rolling restart. A broker that is stopping still starts again.

@@ -72,7 +72,7 @@ export interface Actions {
   advertise(fields: { node: number; address?: string }): Promise<void>;
   /** Begins to restart the brokers one after the other. Each stops only when all replicas are in sync, and stays down for the `downtime`. */
   rollingRestart(fields?: { downtime?: number }): Promise<void>;
-  /** Divides the brokers among these racks, with a rolling restart. Without `racks`, removes the racks. With one name for each broker, as in `a,b,c,a,b,c`, the first broker gets the first name, and so on. `selector` sets or removes the `replica.selector.class` that lets consumers fetch from followers. */
+  /** Divides the brokers among these racks, with a rolling restart. Without `racks`, removes the racks. If `racks` has one name for each broker, the first broker gets the first name, and so on. Names may repeat, as in `a,b,c,a,b,c`. `selector` sets or removes the `replica.selector.class` that lets consumers fetch from followers. */
   assignRacks(fields?: { racks?: string[]; selector?: boolean }): Promise<void>;
   /** Ends a rolling restart. A broker that is stopping still starts again. */
   cancelRollingRestart(): Promise<void>;
