@@ -21,7 +21,8 @@ const OPENED_LATER = [
   /app::ui::live::(advice|connect|overview)::/,
   /app::ui::projects::(add|dialogs|import)::/,
   /app::ui::stage::(partition_row|send_form|topic_list)::/,
-  /shore_experiment::(import|report)::|shore_lesson::(challenge|code)::|pulldown_cmark::|serde_json::/,
+  /shore_experiment::(compare|import|report)::|shore_page_model::state::compare::|app::ui::worker_pool::/,
+  /shore_lesson::(challenge|code)::|pulldown_cmark::|serde_json::/,
 ];
 
 /** A hook runs in each render of the page, also while its feature is closed. */

@@ -184,7 +184,7 @@ pub fn Page(props: &PageProps) -> Html {
 /// A new cluster starts with the default settings, so it gets them again.
 #[hook]
 fn use_worker_settings(ui: &Ui, app: &App) {
-    let open_run = (app.challenge.as_ref().and_then(|challenge| challenge.open_run), app.compare.open_run);
+    let open_run = (app.challenge.as_ref().and_then(|challenge| challenge.open_run), app.compare.open_run.is_some());
     let cluster = (app.worker_state == WorkerState::Running, open_run);
     use_effect_with((app.show_internal, cluster), {
         let link = ui.link.clone();

@@ -40,6 +40,7 @@ mod toolbar;
 mod topics;
 mod url_query;
 mod worker_link;
+mod worker_pool;
 mod workspace;
 
 /// Draws the page. It is out of sight until [`browser::finish_loading`].

@@ -459,7 +459,7 @@ impl WorkerLink {
 
 /// Whether the worker only plays runs and reports their results.
 fn is_headless(start: &Start) -> bool {
-    matches!(start, Start::Test { .. } | Start::Compare { .. })
+    matches!(start, Start::Runs { .. })
 }
 
 // Defined in www/workers.js.

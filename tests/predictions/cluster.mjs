@@ -1,11 +1,12 @@
 // Starts Apache Kafka and the JVMs of Clients.java for one measurement.
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { CONFIGS, freePort, javaOptions, runKafka } from '../oracle/brokers.mjs';
 import { REFERENCE } from '../oracle/transcript.mjs';
 
@@ -27,18 +28,31 @@ process.once('exit', () => rmSync(scratch, { recursive: true, force: true, maxRe
 
 /**
  * Calls `measure` with a new cluster, and returns its result. The cluster's `acks` and `polls` collect the events of
- * all clients, as `{ partition, offset, sentMs, atMs }`.
+ * all clients, as `{ partition, offset, sentMs, atMs }`. Its `memberEvents` collects those of the members that
+ * `start-member` started, as `{ member, event, atMs, partitions }`.
  */
 export async function withCluster(configs, measure) {
-  const [controller, ...brokers] = await startNodes({ ...NODE_CONFIGS, ...configs });
+  const port = await freePort();
+  const shared = { ...NODE_CONFIGS, ...configs, 'controller.quorum.voters': `${CONTROLLER_ID}@127.0.0.1:${port}` };
+  const [controller, ...brokers] = await Promise.all([
+    runController(shared, port),
+    ...BROKER_IDS.map((id) => runBroker(shared, id, {})),
+  ]);
   const bootstrap = brokers.map((broker) => broker.address).join();
   const jvms = [];
   const cluster = {
     acks: [],
     polls: [],
+    memberEvents: [],
     killBroker: (id) => brokers[id - 1].kill(),
+    formatBroker: (id) => formatAgain(brokers[id - 1]),
+    /** Starts a killed broker with the same port and directory, and returns when the broker serves. */
+    async startBroker(id) {
+      const { port, data } = brokers[id - 1];
+      brokers[id - 1] = await runBroker(shared, id, { port, data });
+    },
     async startClients() {
-      const jvm = startJvm(bootstrap, { ack: cluster.acks, poll: cluster.polls });
+      const jvm = startJvm(bootstrap, { ack: cluster.acks, poll: cluster.polls, member: cluster.memberEvents });
       jvms.push(jvm);
       await jvm.call('warm-up');
       return jvm;
@@ -54,9 +68,7 @@ export async function withCluster(configs, measure) {
   }
 }
 
-async function startNodes(configs) {
-  const port = await freePort();
-  const shared = { ...configs, 'controller.quorum.voters': `${CONTROLLER_ID}@127.0.0.1:${port}` };
+function runController(configs, port) {
   const listeners = `CONTROLLER://127.0.0.1:${port}`;
   const controller = {
     'node.id': CONTROLLER_ID,
@@ -64,10 +76,28 @@ async function startNodes(configs) {
     listeners,
     'advertised.listeners': listeners,
   };
-  return Promise.all([
-    runKafka(REFERENCE, { ...shared, ...controller }, { port }),
-    ...BROKER_IDS.map((id) => runKafka(REFERENCE, { ...shared, 'node.id': id, 'process.roles': 'broker' }, {})),
-  ]);
+  return runKafka(REFERENCE, { ...configs, ...controller }, { port });
+}
+
+function runBroker(configs, id, options) {
+  return runKafka(REFERENCE, { ...configs, 'node.id': id, 'process.roles': 'broker' }, options);
+}
+
+/** Empties and formats the log directory of a killed node. */
+async function formatAgain({ data, logs }) {
+  const [, clusterId] = readFileSync(join(logs, 'meta.properties'), 'utf8').match(/^cluster\.id=(.*)$/m);
+  rmSync(logs, { recursive: true });
+  const format = ['kafka.tools.StorageTool', 'format', '-t', clusterId, '-c', join(data, 'server.properties')];
+  await promisify(execFile)('java', [...javaOptions(REFERENCE), ...format]);
+}
+
+function parseRecordEvent(words) {
+  const [partition, offset, sentMs, atMs] = words.map(Number);
+  return { partition, offset, sentMs, atMs };
+}
+
+function parseMemberEvent([member, event, atMs, ...partitions]) {
+  return { member: Number(member), event, atMs: Number(atMs), partitions: partitions.map(Number) };
 }
 
 /** Starts Clients.java, and appends each event that it prints to the list of that kind in `events`. */
@@ -85,9 +115,9 @@ function startJvm(bootstrap, events) {
   let finishCall;
   createInterface(child.stdout).on('line', (line) => {
     const [kind, ...words] = line.split(' ');
-    const [partition, offset, sentMs, atMs] = words.map(Number);
     if (kind === 'done') finishCall(Number(words[0]));
-    else events[kind]?.push({ partition, offset, sentMs, atMs });
+    else if (kind === 'member') events.member.push(parseMemberEvent(words));
+    else events[kind]?.push(parseRecordEvent(words));
   });
   return {
     /** Runs a command, and returns its result. */

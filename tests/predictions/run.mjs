@@ -7,23 +7,27 @@ import { kafkaMissing } from '../oracle/brokers.mjs';
 import { withCluster } from './cluster.mjs';
 import { SCENARIOS } from './scenarios.mjs';
 
+const USAGE = 'usage: node tests/predictions/run.mjs OURS.json [--record | --only NAME]';
 const TOLERANCE_PERCENT = 25;
-/** With a short session timeout, the phase of the heartbeats alone can move one run by most of the tolerance. */
+/** In a noisy variant, the phase of the heartbeats alone can move one run by most of the tolerance. */
 const NOISY_RUNS = 3;
 const DOCUMENT = fileURLToPath(new URL('../../docs/start/compare.md', import.meta.url));
 const RECORDED_TABLE = /(?<=^<!-- predictions -->\n).*?(?=^<!-- end -->$)/ms;
 
 async function main() {
-  const { values, positionals } = parseArgs({ options: { record: { type: 'boolean' } }, allowPositionals: true });
-  if (positionals.length !== 1) throw new Error('usage: node tests/predictions/run.mjs OURS.json [--record]');
+  const options = { record: { type: 'boolean' }, only: { type: 'string' } };
+  const { values, positionals } = parseArgs({ options, allowPositionals: true });
+  if (positionals.length !== 1) throw new Error(USAGE);
+  if (values.record && values.only) throw new Error('--record writes the table of all scenarios; leave out --only');
+  const scenarios = values.only === undefined ? SCENARIOS : [findScenario(values.only)];
   const missing = kafkaMissing();
   if (missing) throw new Error(missing);
   // The measurements take minutes, so check the inputs first.
-  const predictions = readPredictions(positionals[0]);
+  const predictions = readPredictions(positionals[0], scenarios);
   if (values.record) readDocument();
 
   const results = [];
-  for (const scenario of SCENARIOS) results.push(await measureScenario(scenario, predictions[scenario.name]));
+  for (const scenario of scenarios) results.push(await measureScenario(scenario, predictions[scenario.name]));
 
   const table = formatTable(results.flat());
   process.stdout.write(table);
@@ -33,11 +37,16 @@ async function main() {
   process.exitCode = problems.length > 0 ? 1 : 0;
 }
 
-function readPredictions(file) {
+function findScenario(name) {
+  const scenario = SCENARIOS.find((scenario) => scenario.name === name);
+  if (scenario) return scenario;
+  throw new Error(`there is no scenario "${name}"; choose one of ${SCENARIOS.map(({ name }) => name).join(', ')}`);
+}
+
+function readPredictions(file, scenarios) {
   const predictions = JSON.parse(readFileSync(file, 'utf8'));
-  for (const { name, setting, values } of SCENARIOS) {
-    for (const value of values) {
-      const variant = `${setting}=${value}`;
+  for (const { name, variants } of scenarios) {
+    for (const variant of variants) {
       if (!Number.isFinite(predictions[name]?.[variant])) {
         throw new Error(`${file} has no number for "${variant}" in "${name}"; see tests/predictions/README.md`);
       }
@@ -55,9 +64,8 @@ function readDocument() {
 /** Returns one row of the table for each variant. */
 async function measureScenario(scenario, predictions) {
   const rows = [];
-  for (const value of scenario.values) {
-    const variant = `${scenario.setting}=${value}`;
-    const kafka = await measureVariant(scenario, value);
+  for (const variant of scenario.variants) {
+    const kafka = await measureVariant(scenario, variant);
     const ours = predictions[variant];
     rows.push({ scenario, variant, kafka, ours, differencePercent: ((ours - kafka) / kafka) * 100 });
   }
@@ -65,13 +73,14 @@ async function measureScenario(scenario, predictions) {
 }
 
 /** Returns the median of the runs on Apache Kafka. */
-async function measureVariant(scenario, value) {
-  const brokerConfigs = scenario.isBrokerConfig ? { [scenario.setting]: value } : {};
-  const runs = scenario.noisyValues?.includes(value) ? NOISY_RUNS : 1;
+async function measureVariant(scenario, variant) {
+  const [setting, value] = variant.split('=');
+  const brokerConfigs = scenario.isBrokerConfig ? { [setting]: value } : {};
+  const runs = scenario.noisyVariants?.includes(variant) ? NOISY_RUNS : 1;
   const figures = [];
   for (let run = 0; run < runs; run += 1) {
-    const figure = await withCluster(brokerConfigs, (cluster) => scenario.measure(cluster, value));
-    console.error(`measured ${scenario.name} with ${scenario.setting}=${value}: ${figure}`);
+    const figure = await withCluster(brokerConfigs, (cluster) => scenario.measure(cluster, { setting, value }));
+    console.error(`measured ${scenario.name} with ${variant}: ${figure}`);
     figures.push(figure);
   }
   return figures.sort((a, b) => a - b)[figures.length >> 1];

@@ -14,6 +14,7 @@ import {
   showTab,
   untilEqual,
   waitForClock,
+  waitForFrames,
   waitForNewRecords,
 } from './page.mjs';
 
@@ -29,6 +30,11 @@ const SET_UP = [
   'add-consumer group=billing topics=orders',
 ];
 const VARIANTS = ['# Variant: acks=1', '# Variant: acks=all'];
+
+async function choose(page, current, item) {
+  await button(page, current).click();
+  await page.getByRole('menuitem', { name: item }).click();
+}
 
 test('a run becomes a comparison, which a reload keeps and a link reproduces', async ({ page, context }) => {
   await page.goto(SANDBOX);
@@ -47,6 +53,7 @@ test('a run becomes a comparison, which a reload keeps and a link reproduces', a
   await button(page, 'Run').click();
   await waitForResults(page);
   const figures = await table(page);
+  await results(page).getByText('More', { exact: true }).click();
   await results(page).getByText('session.timeout.ms=6000').waitFor();
 
   await button(page, 'Share the comparison').click();
@@ -55,14 +62,20 @@ test('a run becomes a comparison, which a reload keeps and a link reproduces', a
   assert.equal(await table(other), figures);
   await other.close();
 
+  await choose(page, 'Comparison 1', 'Rename');
+  await fill(page, { Name: 'Lost broker' }, 'Save');
+  await choose(page, 'Lost broker', 'New comparison');
+  await button(page, 'Run').waitFor();
+  await waitForFrames(page, 30);
   await page.reload();
+  await choose(page, 'Comparison 2', 'Lost broker');
   await untilEqual(() => table(page), figures);
 });
 
 test('results open their runs, and leave as a picture and as Markdown', { tag: '@long' }, async ({ page, context }) => {
   await context.grantPermissions(['clipboard-read', 'clipboard-write']);
   const steps = ['# Step: 12s isolate of=leader:orders-0', '# Step: 30s reconnect of=leader:orders-0', '# End: 40s'];
-  await page.goto(sharedRoute(3, ['# Version: 1', ...VARIANTS, ...steps, ...SET_UP]));
+  await page.goto(sharedRoute(3, ['# Version: 1', '# Runs: 3', ...VARIANTS, ...steps, ...SET_UP]));
   await waitForResults(page);
   await results(page).getByText('so the results can differ').waitFor();
   await assertAccessible(page, 'the results');
@@ -95,25 +108,72 @@ test('Stop ends the runs, and a scenario that is too large is refused', { tag: '
   await button(page, 'Stop').click();
   await page.getByRole('progressbar', { name: 'Runs' }).waitFor({ state: 'detached' });
   await variant(page, 'A').fill('records.per.second=5000');
-  await page.getByText('Compare can count 1,000,000').waitFor();
+  await page.getByText('a tab can count 1,000,000').waitFor();
   assert.ok(await button(page, /^Run( again)?$/).isDisabled());
 });
 
-test('a run replaces the steps of the visitor only if they agree', { tag: '@long' }, async ({ page }) => {
+test('a run, a copy and a file each add a comparison, and only Delete removes one', { tag: '@long' }, async ({
+  page,
+}) => {
   const scenario = page.getByRole('region', { name: 'Scenario' });
-  const compareRun = async () => {
-    await button(page, 'Brokers').click();
-    await showTab(page, 'Runs');
-    await button(page, 'Compare: run 1').click();
-  };
-  await page.goto(sharedRoute(3, ['# Step: 30s stop-node node=3', ...VARIANTS, ...SET_UP]));
-  await scenario.getByText('Stop broker 3').waitFor();
-  await compareRun();
-  await button(dialog(page), 'Cancel').click();
-  await button(page, 'Compare').click();
-  await scenario.getByText('Stop broker 3').waitFor();
-  await compareRun();
-  await button(dialog(page), 'Delete and replace').click();
-  await variant(page, 'A').waitFor();
+  await page.goto(sharedRoute(3, ['# Runs: 1', '# Step: 12s stop-node node=3', '# End: 15s', ...VARIANTS, ...SET_UP]));
+  await waitForResults(page);
+  const figures = await table(page);
+  await button(page, 'Comparison 1').click();
+  const file = await download(page, page.getByRole('menuitem', { name: 'Save as a file' }));
+
+  await button(page, 'Brokers').click();
+  await showTab(page, 'Runs');
+  await button(page, 'Compare: run 1').click();
+  await button(page, 'Comparison 2').waitFor();
   assert.equal(await scenario.getByText('Stop broker 3').count(), 0);
+  await button(page, 'Add a step').click();
+  await dialog(page).getByLabel('Time').fill('1:00');
+  await dialog(page)
+    .getByLabel(/^Action/)
+    .fill('scale-load factor=5 duration=120s');
+  await dialog(page).getByText('The end moves from 1:30 to 3:30').waitFor();
+  await button(dialog(page), 'Add').click();
+  await scenario.getByText('5 times the load for 2 min').waitFor();
+  await choose(page, 'Comparison 2', 'Delete');
+  await button(dialog(page), 'Delete').click();
+  await untilEqual(() => table(page), figures);
+
+  await page.getByLabel('The file of a comparison').setInputFiles(file);
+  await button(page, 'Run').click();
+  await waitForResults(page);
+  assert.equal(await table(page), figures);
+  await choose(page, 'Comparison 3', 'Duplicate');
+  await button(page, 'Comparison 3, copy').click();
+  assert.equal(await page.getByRole('menuitem', { name: /^Comparison/ }).count(), 3);
+});
+
+test('a search names the smallest value, and new goals need no new runs', { tag: '@long' }, async ({ page }) => {
+  const search = ['# Search: partitions, members from 1 to 4', '# Goal: latency.p99 <= 2 s', '# Runs: 1', '# End: 25s'];
+  const clients = ['add-producer topic=orders rate=10 keys=999', 'add-consumer group=billing topics=orders pace=7'];
+  await page.goto(sharedRoute(3, [...search, 'create-topic name=orders', ...clients]));
+  await results(page).getByText('that meets the goals in every run is 2.').waitFor();
+  await assertAccessible(page, 'a search');
+  await page.getByLabel('Goal 1: at most').fill('1 ms');
+  await results(page).getByText('none meets the goals').waitFor();
+});
+
+test('four variants fit a laptop with their charts', { tag: '@long' }, async ({ page }) => {
+  const variants = [
+    'acks=1 # Fast',
+    'partition.assignment.strategy=cooperative-sticky',
+    'group.protocol=consumer, request.timeout.ms=5000',
+    'billing:session.timeout.ms=10000, orders:min.insync.replicas=1',
+  ].map((text) => `# Variant: ${text}`);
+  const racks = ['a', 'b', 'c'].map((rack, index) => `set-rack node=${index + 1} rack=${rack}`);
+  await page.setViewportSize({ width: 1366, height: 768 });
+  await page.goto(
+    sharedRoute(3, [...variants, '# Runs: 3', '# Step: 15s kill-zone zone=a', '# End: 25s', ...racks, ...SET_UP]),
+  );
+  await waitForResults(page);
+  await assertLayout(page, 'four variants');
+  const overflows = (element) => element.scrollWidth > element.clientWidth;
+  assert.equal(await page.locator('.result-table').evaluate(overflows), false);
+  const chart = await page.locator('.result-chart').first().boundingBox();
+  assert.ok(chart.y + chart.height < 768);
 });

@@ -167,6 +167,12 @@ pub const LONG_RUN: &[Part] = &[
         run: || Run::line("cargo test --locked --test checker").env("SHORE_PAGE_SEEDS", "0..300").go(),
     },
     Part {
+        name: "compare",
+        about: "In 280 random scenarios, each figure of Compare agrees with the events, the logs and its chart",
+        needs: &[],
+        run: || Run::line("cargo test --locked --test it checker::").env("SHORE_COMPARE_SEEDS", "0..280").go(),
+    },
+    Part {
         name: "user",
         about: "In 16 runs, a random user combines the page's features in two tabs of Chromium, and loses nothing",
         needs: &[setup::node, setup::wasm_target, setup::trunk, setup::wasm_bindgen, setup::chromium],
@@ -280,7 +286,7 @@ pub const LONG_RUN: &[Part] = &[
     },
     Part {
         name: "predictions",
-        about: "Three comparisons give the same ranking on Apache Kafka, and figures within 25 %",
+        about: "Five comparisons give the same ranking on Apache Kafka, and figures within 25 %",
         needs: &[setup::node, setup::java],
         run: || {
             Run::line("cargo test --locked -p shore-experiment --test it -- --ignored predictions").go()?;

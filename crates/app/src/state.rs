@@ -83,6 +83,11 @@ pub struct Membership<'a> {
 }
 
 impl ActorState {
+    /// Whether the actor is a consumer that has stopped fetching on purpose.
+    pub fn is_paused(&self) -> bool {
+        matches!(self, Self::Consumer { paused: true, .. })
+    }
+
     /// `None` unless the actor reads topics or joins a group.
     pub fn membership(&self) -> Option<Membership<'_>> {
         match self {
@@ -144,6 +149,12 @@ pub struct Rate {
 impl Rate {
     /// The highest rate that an action can set.
     pub const MAX_PER_SECOND: u64 = 10_000_000;
+
+    /// This rate multiplied by the number that `factor` has per second.
+    pub fn times(self, factor: Self) -> Self {
+        let product = self.per_1000_seconds.saturating_mul(factor.per_1000_seconds) / 1_000;
+        Self { per_1000_seconds: product.min(Self::MAX_PER_SECOND * 1_000) }
+    }
 
     /// A whole number of records per second.
     pub const fn per_second(records: u64) -> Self {

@@ -37,4 +37,4 @@ pub use snapshot::{NodeSnapshot, NodeState};
 pub use world::{
     ApplicationFailure, ClientConnection, Engine, GroupOffsets, HostFiles, Packet, Payload, REMOTE_USER, WorldOutput,
 };
-pub use zones::{Zone, ZoneSnapshot};
+pub use zones::{Zone, ZoneSnapshot, zone_turn};

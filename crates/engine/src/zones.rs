@@ -73,6 +73,12 @@ impl Zones {
     }
 }
 
+/// The index of an application's default zone, before the modulo: the number at the end of its name, counted from 0.
+pub fn zone_turn(name: &str) -> usize {
+    let number = name[name.trim_end_matches(|it: char| it.is_ascii_digit()).len()..].parse::<usize>();
+    number.unwrap_or(0).saturating_sub(1)
+}
+
 fn sorted([one, other]: [Zone; 2]) -> [Zone; 2] {
     if one <= other { [one, other] } else { [other, one] }
 }
@@ -114,8 +120,7 @@ impl Engine {
 
     /// The zone in which an application with this name runs, or would run.
     pub fn zone_of_application(&self, name: &str) -> Option<Zone> {
-        let number = name[name.trim_end_matches(|it: char| it.is_ascii_digit()).len()..].parse::<usize>();
-        self.links.zones.choose(&LinkEnd::Client(name.to_owned()), number.unwrap_or(0).saturating_sub(1))
+        self.links.zones.choose(&LinkEnd::Client(name.to_owned()), zone_turn(name))
     }
 
     /// The zones of the client and of the node, if a connection leads from one zone to another.

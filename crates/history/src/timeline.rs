@@ -21,7 +21,7 @@ pub enum Input {
     Act(AddressedAction),
     /// Sets the wall clock.
     SetWall(WallTime),
-    /// Adds a node and starts it.
+    /// Adds a node and starts it. Only stored runs from before the action `add-broker` have this.
     Boot(Box<NodeConfig>, Disk),
     /// Applies what the clients of a program have done.
     Reports(ProgramId, Rc<Reports>),

@@ -190,11 +190,13 @@ impl Ledger {
             }
             consumption.last.push_back(record);
             let Some(id) = log.and_then(|log| log.record_at(offset)) else { continue };
+            // Only the other cluster knows when the original of a copy was sent, and whether the group has handled it.
+            let is_copy = self.records.get(id).is_some_and(|entry| self.records.stream_of(entry).is_of_mirror_maker());
             self.records.update(id, |entry| {
                 if is_repeated {
                     entry.is_handled_twice = true;
-                } else {
-                    traffic.add_end_to_end_latency(&group_name, now.since(entry.sent_at));
+                } else if !is_copy {
+                    traffic.add_end_to_end_latency(&group_name, consumption.busy_until.since(entry.sent_at));
                 }
                 if is_first_delivery && group.order.add(id, entry) {
                     group.counts.out_of_order += 1;

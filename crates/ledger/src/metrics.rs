@@ -40,7 +40,7 @@ pub struct Traffic {
     pub handled: u64,
     /// From the send to the acknowledgement.
     pub produce_latency: Histogram,
-    /// From the send to the first delivery, by group.
+    /// From the send until a consumer has first handled the record, by group.
     pub end_to_end_latencies: Vec<(Rc<str>, Histogram)>,
     /// Records that were handled out of order, by group.
     pub out_of_order: Vec<(Rc<str>, u64)>,
@@ -81,9 +81,9 @@ impl Metrics {
         for bucket in self.buckets_in(seconds) {
             let mut sum = Traffic::default();
             for (_, traffic) in bucket.iter().filter(|(name, _)| topic.is_none_or(|topic| **name == *topic)) {
-                sum.merge(traffic, |one, other| one + other);
+                sum.add(traffic);
             }
-            total.merge(&sum, i64::max);
+            total.append(&sum);
         }
         total
     }
@@ -148,7 +148,7 @@ impl Metrics {
                 for lag in lags.iter().filter(|lag| lag.topic == *topic) {
                     sample.add_lag(&lag.group, lag.lag);
                 }
-                self.traffic_at(Instant::ZERO + Duration::from_secs(second), topic).merge(&sample, i64::max);
+                self.traffic_at(Instant::ZERO + Duration::from_secs(second), topic).append(&sample);
             }
         }
     }
@@ -158,7 +158,7 @@ impl Metrics {
         for (key, bucket) in old.iter() {
             let mut merged = self.buckets.remove(key / 2).unwrap_or_default();
             for (topic, traffic) in bucket {
-                entry(&mut merged, topic).merge(traffic, i64::max);
+                entry(&mut merged, topic).append(traffic);
             }
             self.buckets.insert(key / 2, merged);
         }
@@ -173,7 +173,8 @@ impl Traffic {
         self.between_zones.iter().map(of_route).sum()
     }
 
-    pub(crate) fn add_end_to_end_latency(&mut self, group: &str, latency: Duration) {
+    /// Adds a sample to the histogram of a group.
+    pub fn add_end_to_end_latency(&mut self, group: &str, latency: Duration) {
         entry(&mut self.end_to_end_latencies, group).add(latency);
     }
 
@@ -183,6 +184,16 @@ impl Traffic {
 
     pub(crate) fn add_out_of_order(&mut self, group: &str, count: u64) {
         *entry(&mut self.out_of_order, group) += count;
+    }
+
+    /// Adds the traffic of another topic or cluster in the same interval.
+    pub fn add(&mut self, other: &Self) {
+        self.merge(other, |one, other| one + other);
+    }
+
+    /// Adds the traffic of a later interval.
+    pub fn append(&mut self, later: &Self) {
+        self.merge(later, i64::max);
     }
 
     /// Adds the traffic of `other`. `combine` merges the gauges: the sum over topics, or the maximum over time.
@@ -222,7 +233,8 @@ impl Histogram {
         found.map(|(micros, _)| Duration::from_micros(*micros))
     }
 
-    pub(crate) fn add(&mut self, duration: Duration) {
+    /// Adds a sample.
+    pub fn add(&mut self, duration: Duration) {
         let micros = duration.as_micros() as u64;
         let unit = 1 << (u64::BITS - micros.leading_zeros()).saturating_sub(SIGNIFICANT_BITS);
         self.add_count((micros + unit / 2) / unit * unit, 1);

@@ -386,6 +386,13 @@ impl Records {
     }
 }
 
+impl Stream {
+    /// Whether the records are copies from another cluster, or those of MirrorMaker itself.
+    pub fn is_of_mirror_maker(&self) -> bool {
+        self.producer.starts_with("connector-producer-Mirror")
+    }
+}
+
 impl RecordEntry {
     /// The outcome so far. Later events, such as an election, can change it.
     pub fn outcome(&self) -> Outcome {

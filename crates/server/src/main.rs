@@ -12,6 +12,7 @@ mod actions;
 mod application_files;
 mod buffers;
 mod clock;
+mod compare;
 mod connection;
 mod directory;
 mod export;
@@ -50,6 +51,7 @@ struct Cli {
 enum Command {
     Serve(Box<ServeArgs>),
     Export(export::ExportArgs),
+    Compare(compare::CompareArgs),
     /// Print a completion script for a shell
     #[command(after_help = "Example for bash: source <(shore completions bash)")]
     Completions {
@@ -83,6 +85,7 @@ fn main() -> ExitCode {
             report(serve::run(&options))
         }
         Some(Command::Export(args)) => report(export::run(&args)),
+        Some(Command::Compare(args)) => compare::run(&args),
     }
 }
 

@@ -39,9 +39,12 @@ pub use shore_engine::disk::{self, Disk, DiskFault, DiskModel};
 pub use shore_engine::event::{self, Event, EventId, EventKind};
 pub use shore_engine::{
     ActorId, ApplicationFailure, Engine, GroupOffsets, HOST_CLIENT_ID, HostFiles, NO_GROUP, NodeClock, Observer,
-    ProgramEvent, RACK_CONFIG, REMOTE_USER, RuleState, WorldOutput, Zone, layout, pace, remote, testing,
+    ProgramEvent, RACK_CONFIG, REMOTE_USER, RuleState, WorldOutput, Zone, layout, pace, remote, testing, zone_turn,
 };
 pub use shore_wire::compress::Codec;
 pub use snapshot::Snapshot;
 pub use start::StartError;
 pub use world::{CONNECT_SERVICE, LinkState, SecondClusterOptions, Side, World};
+
+/// More brokers in one cluster would exceed a tab's memory.
+pub const MAX_BROKERS: i32 = 16;

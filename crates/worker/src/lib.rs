@@ -14,13 +14,12 @@
 #![cfg(target_arch = "wasm32")]
 
 mod cluster;
-mod compare;
 mod first_visits;
 mod port;
 mod projects;
+mod runs;
 mod start;
 mod stored_copy;
-mod test;
 
 // This crate is empty, and only selects features. Without this line, Cargo warns that it is unused.
 use kafka_shore as _;
@@ -108,8 +107,7 @@ impl Worker {
                     Start::Recorded(bytes) => {
                         spawn_local(async move { worker.run(Cluster::start_recorded(&bytes).await) })
                     }
-                    Start::Test { file, solution, runs } => test::run(&file, solution, &runs),
-                    Start::Compare { text, runs } => compare::run(&text, &runs),
+                    Start::Runs { job, runs } => runs::play(job, &runs),
                     Start::WithoutCluster | Start::Live => {}
                 }
             }

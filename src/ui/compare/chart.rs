@@ -16,8 +16,8 @@ use crate::ui::measure::use_size;
 #[derive(PartialEq, Properties)]
 pub struct ChartProps {
     pub plot: Rc<Plot>,
-    /// The run of each line.
-    pub runs: Vec<Rc<RunResult>>,
+    /// The run of each line, or with categories that of each point.
+    pub runs: Vec<Option<Rc<RunResult>>>,
 }
 
 #[component]
@@ -53,10 +53,13 @@ pub fn ResultChart(ChartProps { plot, runs }: &ChartProps) -> Html {
     };
     let onclick = {
         let runs = runs.clone();
-        let seconds_per_point = plot.seconds_per_point;
+        let plot = plot.clone();
         move |event: MouseEvent| {
-            if let Some((line, point)) = point_at(&event) {
-                open_run(&ui, &runs[line], Some((point as u64 + 1) * seconds_per_point * 1_000_000));
+            if let Some((line, point)) = point_at(&event)
+                && let Some(run) = run_at(&plot, &runs, line, point)
+            {
+                let end_of_point = plot.first_second + (point as u64 + 1) * plot.seconds_per_point;
+                open_run(&ui, run, plot.categories.is_empty().then_some(end_of_point * 1_000_000));
             }
         }
     };
@@ -65,22 +68,28 @@ pub fn ResultChart(ChartProps { plot, runs }: &ChartProps) -> Html {
         let value = (*line.points.get(point)?)?;
         let frame = plot.frame(width, height);
         let x = frame.x(plot.second_of(point));
-        let at = clock(Duration::from_secs(point as u64 * plot.seconds_per_point));
+        let at = clock(Duration::from_secs(plot.first_second + point as u64 * plot.seconds_per_point));
+        let place =
+            plot.categories.get(point).map_or(format!("{} at {at}", line.label), |value| format!("With {value}"));
         let class = classes!("tip", format!("variant-{}", line.style), (x > width / 2.0).then_some("left"));
         Some(html! {
             <div {class} style={format!("left:{x:.0}px;top:{:.0}px", frame.y(value))}>
                 <p>
-                    <b>{ format!("{} at {at}: {}", line.label, plot.format(value)) }</b>
-                    { format!("Click to open run {}", runs.get(index)?.number) }
+                    <b>{ format!("{place}: {}", plot.format(value)) }</b>
+                    { run_at(plot, runs, index, point).map(|run| format!("Click to open run {}", run.number)) }
                 </p>
             </div>
         })
     };
     html! {
-        <div class="result-chart" ref={node} role="img" aria-label={format!("{} over time", plot.title)}
+        <div class="result-chart" ref={node} role="img" aria-label={format!("Chart: {}", plot.title)}
             {onmousemove} {onmouseleave} {onclick}>
             { (*svg).clone() }
             { hovered.and_then(tip) }
         </div>
     }
+}
+
+fn run_at<'a>(plot: &Plot, runs: &'a [Option<Rc<RunResult>>], line: usize, point: usize) -> Option<&'a Rc<RunResult>> {
+    runs.get(if plot.categories.is_empty() { line } else { point })?.as_ref()
 }

@@ -1,17 +1,20 @@
 //! The Compare view: a scenario with its variants on the left, and their results on the right.
 
 mod chart;
+pub mod menu;
 mod plan;
+mod question;
 pub mod report;
 mod results;
 pub mod step;
-mod workers;
+mod table;
 
 use std::rc::Rc;
 
-use shore_experiment::compare::{Comparison, LETTERS, RunResult};
-use shore_page_model::protocol::{ProjectCommand, Start, ToWorker};
-use shore_page_model::state::{App, CompareMsg, CompareState, Dialog, Msg, Question, WorkerState};
+use shore_base::SmallMap;
+use shore_experiment::compare::{Comparison, Cost, LETTERS, Limits, RunResult};
+use shore_page_model::protocol::{Job, ProjectCommand, SavedComparison, Start, ToWorker};
+use shore_page_model::state::{App, CompareMsg, CompareState, Msg, WorkerState};
 use shore_sim::{Action, ClockAction};
 use shore_view::message::{Screen, encode};
 use wasm_bindgen_futures::spawn_local;
@@ -21,6 +24,10 @@ use self::plan::Plan;
 use self::results::results;
 use super::context::{Ui, use_ui};
 use super::icons::{self, icon};
+use super::worker_pool::{WorkerPool, start_worker};
+
+/// The memory that all workers may use together.
+const MEMORY_BYTES: u64 = 3_000_000_000;
 
 #[derive(PartialEq, Properties)]
 pub struct CompareProps {
@@ -32,10 +39,10 @@ pub fn CompareView(CompareProps { state }: &CompareProps) -> Html {
     let ui = use_ui();
     html! {
         <section class="compare" aria-label="Compare">
-            if let Some(comparison) = &state.comparison {
-                <Plan state={state.clone()} comparison={comparison.clone()} />
-                { results(&ui, state, comparison) }
-            } else if let Some(error) = &state.error {
+            if let Some(entry) = state.current() {
+                <Plan state={state.clone()} comparison={entry.comparison.clone()} />
+                { results(&ui, entry, state.current_attempt().is_some()) }
+            } else if let Some(error) = &state.link_error {
                 <p class="form-error tinted tone-bad" role="alert">
                     { format!("This comparison is invalid: {error}.") }
                 </p>
@@ -44,11 +51,18 @@ pub fn CompareView(CompareProps { state }: &CompareProps) -> Html {
     }
 }
 
-/// Keeps the comparison in step with the stage and with the project's store, and runs its workers.
+/// Keeps the comparisons in step with the stage and with the project's store, and runs their workers.
 #[hook]
 pub fn use_comparison(ui: &Ui, app: &App, start: &Start) {
     let state = &app.compare;
-    workers::use_workers(ui, state);
+    use_effect_with(state.attempt.map(|attempt| attempt.number), {
+        let ui = ui.clone();
+        let state = state.clone();
+        move |number| {
+            let pool = number.and_then(|_| start_workers(&ui, &state));
+            move || drop(pool)
+        }
+    });
     let link_script = match start {
         Start::Shared { script, .. } if Comparison::is_in(script) => Some(script.clone()),
         _ => None,
@@ -68,14 +82,20 @@ pub fn use_comparison(ui: &Ui, app: &App, start: &Start) {
     let was_running = !app.screen.clock.paused || *is_resuming.borrow();
     let has_started = use_mut_ref(|| false);
     *has_started.borrow_mut() |= is_ready;
+    let is_shown = app.is_comparing() && *has_started.borrow();
+    use_effect_with((is_shown, state.current().map(|entry| entry.id)), {
+        let ui = ui.clone();
+        move |(is_shown, _)| {
+            if *is_shown {
+                spawn_local(follow_stage(ui));
+            }
+        }
+    });
     // The workers need the cores, and a stage that nobody watches would only fill its disks.
-    use_effect_with(app.is_comparing() && *has_started.borrow(), {
+    use_effect_with(is_shown, {
         let ui = ui.clone();
         move |&is_shown| {
             let pauses = is_shown && was_running;
-            if is_shown {
-                spawn_local(follow_stage(ui.clone()));
-            }
             if pauses {
                 ui.command(Action::Clock(ClockAction::Pause));
             }
@@ -87,17 +107,46 @@ pub fn use_comparison(ui: &Ui, app: &App, start: &Start) {
             }
         }
     });
-    let is_shown = app.is_comparing();
-    let kept = (state.comparison.clone(), state.has_own_set_up, is_shown, state.results.runs.len(), is_ready);
-    use_effect_with(kept, {
+    let stored = use_mut_ref(SmallMap::new);
+    use_effect_with((state.clone(), app.is_comparing(), is_ready), {
         let ui = ui.clone();
-        let state = state.clone();
-        move |(.., is_ready)| {
-            if let Some(saved) = state.to_saved(is_shown).filter(|_| *is_ready) {
-                ui.command(ProjectCommand::KeepComparison(encode(&saved)));
+        move |(state, is_shown, is_ready)| {
+            if *is_ready && state.revision > 0 {
+                store_changes(&ui, state, *is_shown, &mut stored.borrow_mut());
             }
         }
     });
+}
+
+/// `stored` has the revision of each comparison that this page has written, and whether it was shown.
+fn store_changes(ui: &Ui, state: &CompareState, is_shown: bool, stored: &mut SmallMap<u32, (u32, bool)>) {
+    let mut store = |id: u32, version: (u32, bool), saved: &dyn Fn() -> SavedComparison| {
+        if stored.insert(id, version).unwrap_or_default() != version {
+            ui.command(ProjectCommand::KeepComparison(id, encode(&saved())));
+        }
+    };
+    for entry in &state.entries {
+        let is_shown = is_shown && state.current().is_some_and(|current| current.id == entry.id);
+        store(entry.id, (entry.revision, is_shown), &|| entry.to_saved(is_shown));
+    }
+    for &id in &state.deleted {
+        store(id, (u32::MAX, false), &SavedComparison::default);
+    }
+}
+
+fn start_workers(ui: &Ui, state: &CompareState) -> Option<WorkerPool> {
+    let attempt = state.attempt?;
+    let played = state.entry(attempt.id)?.played.as_ref()?;
+    let job = Job::Comparison(played.to_string().into());
+    let ui = ui.clone();
+    let on_update = Callback::from(move |update| ui.send(Msg::Compare(CompareMsg::Update(attempt.number, update))));
+    let limit = max_workers(&played.check(Limits::Tab).ok()?);
+    let runs = played.schedule().len() as u32;
+    Some(WorkerPool::start(runs, limit, |runs| start_worker(job.clone(), runs, on_update.clone())))
+}
+
+fn max_workers(costs: &[Cost]) -> usize {
+    (MEMORY_BYTES / costs.iter().map(Cost::memory_bytes).max().unwrap_or(MEMORY_BYTES)) as usize
 }
 
 async fn follow_stage(ui: Ui) {
@@ -106,41 +155,40 @@ async fn follow_stage(ui: Ui) {
     }
 }
 
-/// Makes a stored run the scenario. A project has one comparison, so the visitor decides about the work in it.
-pub async fn compare_run(ui: Ui, state: Rc<CompareState>, run: u32) {
-    let Some(scenario) = ui.link.ask_for_scenario(Some(run)).await else { return };
-    let would_lose_work = state.would_lose_work(&scenario);
-    let message = Msg::Compare(CompareMsg::TakeRun(scenario));
-    if !would_lose_work {
-        return ui.send(message);
+/// Makes a new comparison from a stored run.
+pub async fn compare_run(ui: Ui, run: u32) {
+    if let Some(scenario) = ui.link.ask_for_scenario(Some(run)).await {
+        ui.send(Msg::Compare(CompareMsg::TakeRun(scenario)));
     }
-    let dispatch = ui.dispatch.clone();
-    ui.open(Dialog::Confirm(Question {
-        title: "Delete the scenario of your comparison?",
-        text: "Compare has steps or a set-up that this run lacks. To keep them, duplicate the project first.",
-        action: "Delete and replace",
-        on_confirm: Rc::new(move || dispatch.dispatch(message.clone())),
-    }));
 }
 
-/// Shows a run of the results on the stage, at its end or at a point in time.
-fn open_run(ui: &Ui, run: &RunResult, shown_micros: Option<u64>) {
-    ui.link.send(&ToWorker::OpenRun { recording: run.recording.clone(), shown_micros });
-    ui.send(Msg::Compare(CompareMsg::SetOpenRun(Some((run.variant, run.number)))));
+/// Shows a run of the results on the stage, at its end or at a time of the scenario.
+fn open_run(ui: &Ui, run: &Rc<RunResult>, shown_micros: Option<u64>) {
+    let shown_micros = shown_micros.map(|micros| micros + run.lead().as_micros() as u64);
+    ui.link.send(&ToWorker::OpenRun { recording: run.recording[..].into(), shown_micros });
+    ui.send(Msg::Compare(CompareMsg::SetOpenRun(Some(run.clone()))));
 }
 
 /// Leads back from a run to the results.
 pub fn run_banner(ui: &Ui, state: &CompareState, screen: &Screen) -> Html {
-    let Some(((variant, number), played)) = state.open_run.zip(state.played.as_ref()) else { return Html::default() };
+    let played = state.current().and_then(|entry| entry.played.as_ref());
+    let Some((run, played)) = state.open_run.as_ref().zip(played) else { return Html::default() };
     let back = ui.on_click(|ui| {
         ui.link.send(&ToWorker::CloseRun);
         ui.send(Msg::Select(None));
         ui.send(Msg::Compare(CompareMsg::SetOpenRun(None)));
     });
+    let variants = played.played_variants();
+    let lead = run.lead().as_secs();
     html! {
         <div class="banner run-banner row">
             <button class="button" onclick={back}>{ icon(icons::CHEVRON_LEFT) }{ "Back to the results" }</button>
-            <p class="group">{ letter(variant) }<code>{ played.title(variant) }</code>{ format!("Run {number}") }</p>
+            <p class="group">
+                if played.search.is_none() { { letter(run.variant) } }
+                <code>{ variants.get(run.variant).map(|variant| variant.describe()) }</code>
+                { format!("Run {}", run.number) }
+                if lead > 0 { <small class="muted">{ format!("Its clock is {lead} s ahead of the scenario") }</small> }
+            </p>
             if let Some(end) = screen.tasks.replay_end_micros {
                 <progress aria-label="Replay of the run" max={end.to_string()}
                     value={screen.clock.now_micros.to_string()}></progress>
@@ -153,9 +201,13 @@ fn letter(variant: usize) -> Html {
     html! { <b class={format!("variant variant-{variant}")}><span>{ LETTERS[variant] }</span></b> }
 }
 
-/// Changes the comparison.
-fn edit(ui: &Ui, comparison: &Comparison, change: impl FnOnce(&mut Comparison)) {
-    let mut changed = comparison.clone();
-    change(&mut changed);
-    ui.send(Msg::Compare(CompareMsg::Edit(Rc::new(changed))));
+/// A callback that changes the comparison.
+fn on_edit<E>(ui: &Ui, comparison: &Rc<Comparison>, change: impl Fn(&mut Comparison, E) + 'static) -> Callback<E> {
+    let ui = ui.clone();
+    let comparison = comparison.clone();
+    Callback::from(move |event| {
+        let mut changed = comparison.clone();
+        change(Rc::make_mut(&mut changed), event);
+        ui.send(Msg::Compare(CompareMsg::Edit(changed)));
+    })
 }

@@ -2,18 +2,20 @@
 
 use std::rc::Rc;
 
-use shore_experiment::compare::{Comparison, Cost, LETTERS, RUN_COUNTS, completions};
-use shore_experiment::scenario::{PRODUCERS_START, SetUp, clock};
-use shore_page_model::state::{CompareMsg, CompareState, Dialog, Msg, StepChoice};
+use shore_experiment::compare::{Comparison, Cost, Limits, RUN_COUNTS};
+use shore_experiment::scenario::{SetUp, clock};
+use shore_page_model::state::{Attempt, CompareEntry, CompareMsg, CompareState, Dialog, Msg, StepChoice};
 use shore_view::text;
-use web_sys::{HtmlInputElement, HtmlSelectElement};
+use web_sys::HtmlSelectElement;
 use yew::prelude::*;
 
-use super::workers::worker_count;
-use super::{edit, letter};
+use super::menu::menu;
+use super::question::question;
+use super::{max_workers, on_edit};
 use crate::ui::browser;
 use crate::ui::context::{Ui, use_ui};
 use crate::ui::icons::{self, icon};
+use crate::ui::worker_pool::WorkerPool;
 
 #[derive(PartialEq, Properties)]
 pub struct PlanProps {
@@ -26,44 +28,46 @@ pub fn Plan(PlanProps { state, comparison }: &PlanProps) -> Html {
     let ui = use_ui();
     let checked = use_memo(comparison.clone(), |comparison| {
         let error_of = |variant| comparison.scenario_of(variant).err().map(String::from);
-        (comparison.check(), (0..comparison.variants.len()).map(error_of).collect::<Vec<_>>())
+        let variants = if comparison.search.is_some() { 0 } else { comparison.variants.len() };
+        (comparison.check(Limits::Tab), (0..variants).map(error_of).collect::<Vec<_>>())
     });
-    let started_at = use_memo(state.attempt, |_| browser::now_millis());
+    let measured_from = use_memo(state.attempt.map(|attempt| attempt.number), |_| {
+        (browser::now_millis(), state.attempt.map_or(0, |attempt| attempt.played_seconds))
+    });
+    let file_input = use_node_ref();
+    let Some(entry) = state.current() else { return Html::default() };
     let (costs, errors) = &*checked;
-    let add_variant = on_edit(&ui, comparison, |comparison| comparison.variants.push(String::new()));
-    let stage_label = if state.has_own_set_up { "Follow the stage" } else { "Edit on the stage" };
+    let stage_label = if entry.has_own_set_up { "Follow the stage" } else { "Edit on the stage" };
     let problem = costs.as_ref().err().filter(|_| errors.iter().all(Option::is_none));
+    let running = state.attempt.and_then(|attempt| Some((attempt, state.entry(attempt.id)?)));
     html! {
         <section class="plan card" aria-label="Scenario">
+            <header>{ menu(&ui, state, entry, &file_input) }</header>
             <div>
-                <h2>{ "Scenario" }</h2>
                 <header>
-                    <h3>{ "Set-up" }</h3>
+                    <h2>{ "Set-up" }</h2>
                     <button class="button plain slim" onclick={ui.on_send(Msg::Compare(CompareMsg::EditOnStage))}>
                         { stage_label }
                     </button>
                 </header>
-                if state.has_own_set_up {
-                    <p class="small muted">{ "It is from a run or a link. Changes on the stage do not reach it." }</p>
+                if entry.has_own_set_up {
+                    <p class="small muted">{ "It is from a run, a link or a file. Changes on the stage do not reach it." }</p>
                 }
                 { set_up(&comparison.scenario.set_up) }
-                <header><h3>{ "Faults and load" }</h3></header>
+                <header><h2>{ "Faults and load" }</h2></header>
                 { steps(&ui, comparison) }
                 { add_button("Add a step", ui.on_open(Dialog::Step(StepChoice::New))) }
-                <header><h3>{ "Variants" }</h3><span class="small muted">{ "what differs" }</span></header>
-                <ol class="variants stack">
-                    { for errors.iter().enumerate().map(|(index, error)| variant(&ui, comparison, index, error)) }
-                </ol>
-                if comparison.variants.len() < LETTERS.len() { { add_button("Add a variant", add_variant) } }
+                { question(&ui, comparison, errors) }
             </div>
             <footer>
-                if state.attempt.is_some() {
-                    { progress(&ui, state, comparison, costs.as_deref().unwrap_or_default(), *started_at) }
+                if let Some((attempt, running)) = running {
+                    if running.id != entry.id { <p class="small">{ format!("{} is running.", running.title()) }</p> }
+                    { progress(&ui, attempt, running, *measured_from) }
                 } else {
                     if let Some(problem) = problem {
                         <p class="small" role="status">{ sentence(&problem.to_string()) }</p>
                     }
-                    { start_controls(&ui, state, comparison, costs.as_deref().ok()) }
+                    { start_controls(&ui, entry, costs.as_deref().ok()) }
                 }
             </footer>
         </section>
@@ -88,16 +92,11 @@ fn set_up(set_up: &SetUp) -> Html {
     html! { <details><summary>{ counts.join(", ") }</summary>{ list }</details> }
 }
 
-fn on_edit(ui: &Ui, comparison: &Rc<Comparison>, change: impl Fn(&mut Comparison) + 'static) -> Callback<MouseEvent> {
-    let comparison = comparison.clone();
-    ui.on_click(move |ui| edit(ui, &comparison, &change))
-}
-
-fn add_button(label: &'static str, onclick: Callback<MouseEvent>) -> Html {
+pub fn add_button(label: &'static str, onclick: Callback<MouseEvent>) -> Html {
     html! { <button class="button plain slim add" {onclick}>{ icon(icons::PLUS) }{ label }</button> }
 }
 
-fn tool(path: &'static str, label: String, onclick: Callback<MouseEvent>) -> Html {
+pub fn tool(path: &'static str, label: String, onclick: Callback<MouseEvent>) -> Html {
     html! {
         <button class="button plain slim icon" aria-label={label.clone()} title={label} {onclick}>
             { icon(path) }
@@ -107,7 +106,7 @@ fn tool(path: &'static str, label: String, onclick: Callback<MouseEvent>) -> Htm
 
 fn steps(ui: &Ui, comparison: &Rc<Comparison>) -> Html {
     let step = |(index, (at, about)): (usize, (String, String))| {
-        let remove = on_edit(ui, comparison, move |comparison| {
+        let remove = on_edit(ui, comparison, move |comparison, _| {
             comparison.scenario.steps.remove(index);
         });
         html! {
@@ -118,9 +117,13 @@ fn steps(ui: &Ui, comparison: &Rc<Comparison>) -> Html {
             </li>
         }
     };
+    let (start, about_start) = comparison.scenario.describe_start();
     html! {
         <ol class="parts">
-            <li class="muted"><time>{ clock(PRODUCERS_START) }</time><p>{ "The producers start" }</p></li>
+            <li>
+                <time>{ start }</time><p>{ about_start }</p>
+                { tool(icons::EDIT, "Edit the stored data".to_owned(), ui.on_open(Dialog::Step(StepChoice::Start))) }
+            </li>
             <>{ for comparison.scenario.describe_steps().into_iter().enumerate().map(step) }</>
             <li>
                 <time>{ clock(comparison.scenario.end) }</time><p>{ "End" }</p>
@@ -130,47 +133,12 @@ fn steps(ui: &Ui, comparison: &Rc<Comparison>) -> Html {
     }
 }
 
-fn variant(ui: &Ui, comparison: &Rc<Comparison>, index: usize, error: &Option<String>) -> Html {
-    let text = &comparison.variants[index];
-    let oninput = {
-        let ui = ui.clone();
-        let comparison = comparison.clone();
-        move |event: InputEvent| {
-            let text = event.target_unchecked_into::<HtmlInputElement>().value();
-            edit(&ui, &comparison, |comparison| comparison.variants[index] = text);
-        }
-    };
-    let remove = on_edit(ui, comparison, move |comparison| {
-        comparison.variants.remove(index);
+fn start_controls(ui: &Ui, entry: &CompareEntry, costs: Option<&[Cost]>) -> Html {
+    let comparison = &entry.comparison;
+    let onchange = on_edit(ui, comparison, |comparison, event: Event| {
+        let runs = event.target_unchecked_into::<HtmlSelectElement>().value().parse();
+        comparison.runs = runs.unwrap_or(comparison.runs);
     });
-    let list = format!("settings-{index}");
-    let completions = completions(text);
-    // While a name is being typed, the list says more than an error.
-    let class = classes!("small", "failing", (!completions.is_empty()).then_some("after-typing"));
-    html! {
-        <li>
-            { letter(index) }
-            <input type="text" class="mono" aria-label={format!("Variant {}", LETTERS[index])} placeholder="as set up"
-                autocomplete="off" spellcheck="false" maxlength="400" list={list.clone()}
-                value={text.clone()} {oninput} />
-            <datalist id={list}>{ for completions.into_iter().map(|value| html! { <option {value} /> }) }</datalist>
-            if comparison.variants.len() > 2 {
-                { tool(icons::CLOSE, format!("Remove variant {}", LETTERS[index]), remove) }
-            }
-            if let Some(error) = error { <p {class} role="status">{ error }</p> }
-        </li>
-    }
-}
-
-fn start_controls(ui: &Ui, state: &CompareState, comparison: &Rc<Comparison>, costs: Option<&[Cost]>) -> Html {
-    let onchange = {
-        let ui = ui.clone();
-        let comparison = comparison.clone();
-        move |event: Event| {
-            let runs = event.target_unchecked_into::<HtmlSelectElement>().value().parse();
-            edit(&ui, &comparison, |comparison| comparison.runs = runs.unwrap_or(comparison.runs));
-        }
-    };
     let choice = |runs: u32| {
         let label = format!("{} each", text::count(runs, "run"));
         html! { <option value={runs.to_string()} selected={runs == comparison.runs}>{ label }</option> }
@@ -179,27 +147,34 @@ fn start_controls(ui: &Ui, state: &CompareState, comparison: &Rc<Comparison>, co
     let duration = costs.map(|costs| format!("about {}", time(estimate(comparison, costs))));
     html! {
         <div class="group">
-            <select aria-label="Runs of each variant" {onchange}>{ for RUN_COUNTS.map(choice) }</select>
-            <span class="small muted">{ duration }</span>
-            <button class="button primary" disabled={costs.is_none()} onclick={start}>
-                if state.results.runs.is_empty() { { icon(icons::PLAY) }{ "Run" } } else { { "Run again" } }
+            <select key={entry.id} aria-label="Runs of each variant" {onchange}>{ for RUN_COUNTS.map(choice) }</select>
+            <span key="duration" class="small muted">{ duration }</span>
+            <button key="start" class="button primary" disabled={costs.is_none()} onclick={start}>
+                if entry.results.runs.is_empty() { { icon(icons::PLAY) }{ "Run" } } else { { "Run again" } }
             </button>
         </div>
     }
 }
 
-/// The estimate follows the real speed once a little has been played.
-fn progress(ui: &Ui, state: &CompareState, comparison: &Comparison, costs: &[Cost], started_at: f64) -> Html {
-    const MIN_MEASURED: f64 = 0.1;
+/// The estimate follows the real speed once a little has been played since `measured_from`, which has a real time and
+/// the seconds that had been played by then.
+fn progress(ui: &Ui, attempt: Attempt, entry: &CompareEntry, measured_from: (f64, u32)) -> Html {
+    const MIN_MEASURED: f64 = 0.05;
+    let comparison = entry.played.as_ref().unwrap_or(&entry.comparison);
     let total = comparison.schedule().len();
-    let done = (f64::from(state.played_seconds) / (total as f64 * comparison.scenario.end.as_secs_f64())).min(1.0);
-    let whole =
-        if done < MIN_MEASURED { estimate(comparison, costs) } else { (browser::now_millis() - started_at) / done };
+    let share =
+        |seconds: u32| (f64::from(seconds) / (total as u64 * comparison.scenario.measured_seconds()) as f64).min(1.0);
+    let done = share(attempt.played_seconds);
+    let (since_millis, played_before) = measured_from;
+    let whole = match done - share(played_before) {
+        measured @ MIN_MEASURED.. => (browser::now_millis() - since_millis) / measured,
+        _ => estimate(comparison, &comparison.check(Limits::Tab).unwrap_or_default()),
+    };
     html! {
         <>
             <div class="group">
                 <p>
-                    <b>{ format!("{} of {total} runs", state.results.runs.len()) }</b>
+                    <b>{ format!("{} of {total} runs", entry.results.runs.len()) }</b>
                     <small class="muted">{ format!("About {} left", time(whole * (1.0 - done))) }</small>
                 </p>
                 <button class="button" onclick={ui.on_send(Msg::Compare(CompareMsg::Stop))}>{ "Stop" }</button>
@@ -212,7 +187,7 @@ fn progress(ui: &Ui, state: &CompareState, comparison: &Comparison, costs: &[Cos
 /// In milliseconds.
 fn estimate(comparison: &Comparison, costs: &[Cost]) -> f64 {
     let mean = costs.iter().map(|cost| cost.millis as f64).sum::<f64>() / costs.len().max(1) as f64;
-    mean * comparison.schedule().len().div_ceil(worker_count(comparison, costs)) as f64
+    mean * comparison.schedule().len().div_ceil(WorkerPool::size(max_workers(costs))) as f64
 }
 
 fn time(millis: f64) -> String {

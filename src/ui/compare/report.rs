@@ -45,8 +45,13 @@ pub fn save_picture(report: &Report) {
 /// The report of the Metrics tab. `None` if no cluster runs.
 pub async fn metrics_report(ui: &Ui, query: MetricsQuery, compare: &CompareState) -> Option<Report> {
     let Ok(Details::Metrics(charts)) = ui.link.ask(Query::Metrics(query)).await else { return None };
-    let run = match compare.open_run.zip(compare.played.as_ref()) {
-        Some(((variant, _), played)) => played.scenario_of(variant),
+    let run = match compare.open_run.as_ref().zip(compare.current().and_then(|entry| entry.played.as_ref())) {
+        Some((run, played)) => played.scenario_of(run.variant).map(|mut scenario| {
+            for step in &mut scenario.steps {
+                step.at += run.lead();
+            }
+            scenario
+        }),
         None => Scenario::parse(&ui.link.ask_for_scenario(None).await?.run),
     };
     Some(Report::of_metrics(&projects::title(), &run.unwrap_or_default(), &charts))
@@ -62,7 +67,7 @@ pub fn share_dialog(comparison: &Comparison) -> Html {
                 </p>
             }
             <p>
-                { "The link has the set-up, the steps, the variants and the seeds. It plays the runs again, and gives \
+                { "The link has the set-up, the steps, the variants, the goals and the seeds. It plays the runs again, and gives \
                    exactly these results in this version of kafka-shore. In another version, it says that they \
                    can differ." }
             </p>

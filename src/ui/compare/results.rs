@@ -1,70 +1,99 @@
-//! The table and the charts of a comparison.
+//! The results of a comparison: its table, its charts, and what a reader must know about them.
 
 use std::rc::Rc;
 
-use shore_experiment::compare::{Cell, Comparison, Figure, Measure, Row};
-use shore_experiment::report::MODEL;
-use shore_page_model::state::{CompareMsg, CompareState, Dialog, Msg};
+use shore_experiment::compare::Comparison;
+use shore_experiment::report::{MODEL, Report};
+use shore_page_model::state::{CompareEntry, CompareMsg, Dialog, Msg};
 use web_sys::HtmlSelectElement;
 use yew::prelude::*;
 
 use super::chart::ResultChart;
 use super::plan::sentence;
-use super::{letter, open_run, report};
+use super::table::table;
+use super::{on_edit, report};
 use crate::ui::context::Ui;
 use crate::ui::drawer::pricing_fields;
 use crate::ui::icons::{self, icon};
 use crate::ui::projects;
 
-pub fn results(ui: &Ui, state: &Rc<CompareState>, edited: &Rc<Comparison>) -> Html {
-    let played = state.played.as_ref().filter(|_| !state.results.runs.is_empty() || state.attempt.is_some());
-    let is_outdated = state.is_outdated();
+pub fn results(ui: &Ui, entry: &Rc<CompareEntry>, is_running: bool) -> Html {
+    let played = entry.played.as_ref().filter(|_| !entry.results.runs.is_empty() || is_running);
+    let is_outdated = entry.is_outdated();
     let caption = match played {
         Some(_) if is_outdated => "From before your last change".to_owned(),
-        Some(played) => state.results.caption(played),
+        Some(played) => entry.results.caption(played),
         None => String::new(),
     };
-    let mut notes = played.unwrap_or(edited).notes();
-    let cost_note = state.results.cost_note(edited.pricing);
-    let has_costs = cost_note.is_some();
-    notes.extend(cost_note);
+    let described = played.unwrap_or(&entry.comparison);
+    let mut warnings = entry.results.warnings(described);
+    if entry.is_from_other_version {
+        warnings.push("This comparison is from another version of kafka-shore, so the results can differ.".to_owned());
+    }
     html! {
         <section class={classes!("compare-results", "card", is_outdated.then_some("outdated"))} aria-label="Results">
             <header>
                 <h2>{ "Results" }</h2>
                 <span class="muted" role="status">{ caption }</span>
-                { export_buttons(ui, state, played.filter(|_| state.attempt.is_none())) }
+                { export_buttons(ui, entry, played.filter(|_| !is_running)) }
             </header>
-            if let Some(error) = &state.error {
+            if let Some(error) = &entry.error {
                 <p class="form-error tinted tone-bad" role="alert">{ sentence(error) }</p>
             }
-            if state.is_from_other_version {
-                <p class="banner row">
-                    { "This link is from another version of kafka-shore, so the results can differ." }
-                </p>
-            }
             if let Some(played) = played {
-                { table(ui, state, played) }
-                <div class="compare-pricing">{ has_costs.then(|| pricing_fields(ui, edited.pricing)) }</div>
-                <div class="result-charts">{ for (0..2).map(|slot| chart(ui, state, played, slot)) }</div>
+                { figures(ui, entry, played) }
+            } else if entry.comparison.search.is_some() {
+                <p class="empty-list">
+                    { "Name a setting, its range and your goals, and press Run. Each value gets the same faults and \
+                       seeds." }
+                </p>
             } else {
                 <p class="empty-list">
                     { "Enter what differs in each variant, such as " }<code>{ "acks=1" }</code>{ " and " }
                     <code>{ "acks=all" }</code>{ ", and press Run. All variants get the same faults and seeds." }
                 </p>
             }
-            <footer>{ icon(icons::INFO) }<p>{ MODEL }{ " " }{ notes.join(" ") }</p></footer>
+            <footer>
+                <>{ for warnings.iter().map(|it| html! { <p>{ icon(icons::WARNING) }{ it }</p> }) }</>
+                <details>
+                    <summary>{ MODEL }{ " " }<u>{ "More" }</u></summary>
+                    <ul>{ for entry.results.notes(described).iter().map(|note| html! { <li>{ note }</li> }) }</ul>
+                </details>
+            </footer>
         </section>
     }
 }
 
-fn export_buttons(ui: &Ui, state: &Rc<CompareState>, played: Option<&Rc<Comparison>>) -> Html {
-    let on_export = |export: fn(&Ui, &shore_experiment::report::Report, Option<&str>)| {
-        let state = state.clone();
+fn figures(ui: &Ui, entry: &CompareEntry, played: &Comparison) -> Html {
+    let charts = entry.shown_charts();
+    let has_projections = entry.results.measures(played).iter().any(|measure| measure.is_projection());
+    let onchange = on_edit(ui, &entry.comparison, |comparison, _| comparison.has_all_rows = !comparison.has_all_rows);
+    let tone = if entry.results.meets_goals(played) { "tone-safe" } else { "tone-warning" };
+    html! {
+        <>
+            if let Some(conclusion) = entry.results.conclusion(played) {
+                <p class={classes!("conclusion", "tinted", tone)} role="status">{ conclusion }</p>
+            }
+            { table(ui, entry, played) }
+            <div class="result-options row">
+                <label class="group small">
+                    <input type="checkbox" checked={played.has_all_rows} {onchange} />
+                    { if played.search.is_some() { "Charts of all figures" } else { "All rows, also disks" } }
+                </label>
+                if has_projections { <div key={entry.id}>{ pricing_fields(ui, played.pricing) }</div> }
+            </div>
+            <div class="result-charts">{ for (0..charts.len()).map(|slot| chart(ui, entry, played, &charts, slot)) }</div>
+        </>
+    }
+}
+
+fn export_buttons(ui: &Ui, entry: &Rc<CompareEntry>, played: Option<&Rc<Comparison>>) -> Html {
+    let on_export = |export: fn(&Ui, &Report, Option<&str>)| {
+        let entry = entry.clone();
         let played = played.cloned();
         ui.on_click(move |ui| {
             let Some(played) = &played else { return };
-            let report = state.results.report(played, &projects::title(), state.shown_charts());
+            let report = entry.results.report(played, &played.title(&projects::title()), &entry.shown_charts());
             export(ui, &report, Some(&report::route_of(played).url()));
         })
     };
@@ -85,84 +114,27 @@ fn export_buttons(ui: &Ui, state: &Rc<CompareState>, played: Option<&Rc<Comparis
     }
 }
 
-fn table(ui: &Ui, state: &CompareState, played: &Comparison) -> Html {
-    let variants = played.variants.len();
-    let head = |variant: usize| {
-        let done = state.results.runs.iter().filter(|run| run.variant == variant).count();
-        html! {
-            <th scope="col">
-                <p class="group">
-                    { letter(variant) }<code>{ with_breaks(played.title(variant)) }</code>
-                    if done < played.runs as usize {
-                        <small class="muted">{ format!("{done} of {}", played.runs) }</small>
-                    }
-                </p>
-            </th>
-        }
-    };
-    let row = |Row { measure, cells }: Row| {
-        html! {
-            <tr key={measure.label()}>
-                <th scope="row">{ measure.label() }</th>
-                <>{ for cells.into_iter().map(|it| html! { <td>{ it.map(|it| cell(ui, measure, it)) }</td> }) }</>
-            </tr>
-        }
-    };
-    html! {
-        <div class="result-table" tabindex="0" role="group" aria-label="Table of the results">
-            <table class={format!("of-{variants}")}>
-                <thead><tr><td></td><>{ for (0..variants).map(head) }</></tr></thead>
-                <tbody>{ for state.results.table(variants, played.pricing).into_iter().map(row) }</tbody>
-            </table>
-        </div>
-    }
-}
-
-/// Lets a long setting break after its punctuation, and not within a number.
-fn with_breaks(title: &str) -> Html {
-    html! { { for title.split_inclusive(['.', ':', '=']).map(|part| html! { <>{ part }<wbr /></> }) } }
-}
-
-fn cell(ui: &Ui, measure: Measure, Cell { median, range }: Cell) -> Html {
-    let button = |Figure { text, run, .. }: Figure, class: &'static str| {
-        let title = format!("Open run {} on the stage", run.number);
-        html! { <button {class} {title} onclick={ui.on_click(move |ui| open_run(ui, &run, None))}>{ text }</button> }
-    };
-    let class = match measure {
-        _ if median.is_none => "median none",
-        Measure::Lost | Measure::LostUnacknowledged | Measure::DeletedUnread => "median failing",
-        _ => "median",
-    };
-    html! {
-        <>
-            { button(median, class) }
-            if let Some((lowest, highest)) = range {
-                { " " }<small>{ button(lowest, "") }{ " to " }{ button(highest, "") }</small>
-            }
-        </>
-    }
-}
-
-fn chart(ui: &Ui, state: &CompareState, played: &Comparison, slot: usize) -> Html {
-    let charts = state.shown_charts();
-    let Some(plot) = state.results.plot(played, charts[slot]) else { return Html::default() };
+fn chart(ui: &Ui, entry: &CompareEntry, played: &Comparison, charts: &[String], slot: usize) -> Html {
+    let title = &charts[slot];
+    let Some((plot, mut runs)) = entry.results.plot(played, title) else { return Html::default() };
+    runs.retain(|_| entry.can_replay());
     let onchange = {
         let ui = ui.clone();
+        let charts = charts.to_vec();
         move |event: Event| {
-            let mut charts = charts;
-            charts[slot] = event.target_unchecked_into::<HtmlSelectElement>().value().parse().unwrap_or(0);
+            let mut charts = charts.clone();
+            charts[slot] = event.target_unchecked_into::<HtmlSelectElement>().value();
             ui.send(Msg::Compare(CompareMsg::ChooseCharts(charts)));
         }
     };
-    let choice = |(index, title): (usize, &str)| {
-        html! { <option value={index.to_string()} selected={index == charts[slot]}>{ title }</option> }
+    let choice = |choice: &String| {
+        html! { <option key={&**choice} value={choice.clone()} selected={choice == title}>{ choice }</option> }
     };
-    let runs: Vec<_> = state.results.runs_of_lines(played, charts[slot]).cloned().collect();
     html! {
-        <figure key={format!("{slot} {}", charts[slot])}>
+        <figure key={format!("{} {slot} {title}", entry.id)}>
             <figcaption>
                 <select aria-label={["Left chart", "Right chart"][slot]} {onchange}>
-                    { for state.results.chart_titles().into_iter().enumerate().map(choice) }
+                    { for entry.results.chart_titles(played).iter().map(choice) }
                 </select>
                 <small class="muted">{ &plot.subtitle }</small>
             </figcaption>

@@ -1,11 +1,12 @@
-//! The dialog that adds or changes a step of the scenario, or its end.
+//! The dialog that adds or changes a step of the scenario, its stored data, or its end.
 
 use std::rc::Rc;
 
 use shore_base::Duration;
 use shore_experiment::compare::Comparison;
-use shore_experiment::scenario::{Step, clock, parse_clock, suggestions};
+use shore_experiment::scenario::{Step, clock, parse_clock, parse_size, suggestions};
 use shore_page_model::state::{CompareMsg, Msg, StepChoice};
+use shore_view::text;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 
@@ -26,14 +27,16 @@ pub fn StepDialog(StepProps { comparison, choice }: &StepProps) -> Html {
     let ui = use_ui();
     let scenario = &comparison.scenario;
     let old = if let StepChoice::At(index) = choice { scenario.steps.get(*index) } else { None };
-    let time = use_state(|| match (choice, old) {
+    let quantity = use_state(|| match (choice, old) {
         (StepChoice::End, _) => clock(scenario.end),
+        (StepChoice::Start, _) if scenario.stored_bytes == 0 => "0".to_owned(),
+        (StepChoice::Start, _) => text::size(scenario.stored_bytes),
         (_, Some(step)) => clock(step.at),
         (_, None) => clock(scenario.steps.last().map_or(scenario.set_up.first_step_at(), |last| last.at + GAP)),
     });
     let action = use_state(|| old.map(|step| step.text().to_owned()).unwrap_or_default());
     let usual = use_memo(comparison.clone(), |comparison| suggestions(&comparison.scenario.set_up));
-    let changed = change(comparison, *choice, &time, &action);
+    let changed = change(comparison, *choice, &quantity, &action);
     let onconfirm = changed.clone().ok().map(|changed| ui.on_send(Msg::Compare(CompareMsg::Edit(Rc::new(changed)))));
     let on_input = |state: &UseStateHandle<String>| {
         let state = state.setter();
@@ -51,15 +54,25 @@ pub fn StepDialog(StepProps { comparison, choice }: &StepProps) -> Html {
     let (title, button) = match choice {
         StepChoice::New => ("Add a step", "Add"),
         StepChoice::At(_) => ("Edit the step", "Change"),
+        StepChoice::Start => ("The data at the start", "Change"),
         StepChoice::End => ("The end of each run", "Change"),
     };
-    let error = changed.as_ref().err().filter(|_| !action.is_empty() || *choice == StepChoice::End);
+    let is_step = matches!(choice, StepChoice::New | StepChoice::At(_));
+    let is_start = *choice == StepChoice::Start;
+    let error = changed.as_ref().err().filter(|_| !action.is_empty() || !is_step);
+    let new_end = changed.as_ref().ok().map(|it| it.scenario.end).filter(|end| is_step && *end != scenario.end);
     html! {
-        <Frame {title} action={button} wide={*choice != StepChoice::End} is_ready={changed.is_ok()} {onconfirm}>
-            <label class="field"><span>{ "Time" }</span>
-                <input type="text" autocomplete="off" value={(*time).clone()} oninput={on_input(&time)} />
+        <Frame {title} action={button} wide={is_step} is_ready={changed.is_ok()} {onconfirm}>
+            <label class="field"><span>{ if is_start { "Data on each broker" } else { "Time" } }</span>
+                <input type="text" autocomplete="off" value={(*quantity).clone()} oninput={on_input(&quantity)} />
+                if is_start {
+                    <small>
+                        { "Such as 200 MB. It is in a topic that nobody reads, and a replaced or added broker must copy \
+                           its share. All brokers together hold 1 GB in a tab." }
+                    </small>
+                }
             </label>
-            if *choice != StepChoice::End {
+            if is_step {
                 <label class="field"><span>{ "What happens" }</span>
                     <select {onchange}>
                         <option value="" hidden=true selected={!is_usual}>{ own }</option>
@@ -74,15 +87,24 @@ pub fn StepDialog(StepProps { comparison, choice }: &StepProps) -> Html {
                     <small>{ "Change its numbers and names, or write any other action." }</small>
                 </label>
             }
+            if let Some(end) = new_end {
+                <p class="tinted tone-normal" role="status">
+                    { format!("The end moves from {} to {}, so that the cluster can recover.", clock(scenario.end), clock(end)) }
+                </p>
+            }
             if let Some(error) = error { <p class="form-error tinted tone-bad" role="alert">{ error }</p> }
         </Frame>
     }
 }
 
-fn change(comparison: &Comparison, choice: StepChoice, time: &str, action: &str) -> Result<Comparison, String> {
-    let at = parse_clock(time).ok_or("Write the time in minutes and seconds, as in 1:30.")?;
+fn change(comparison: &Comparison, choice: StepChoice, quantity: &str, action: &str) -> Result<Comparison, String> {
     let mut changed = comparison.clone();
     let scenario = &mut changed.scenario;
+    if choice == StepChoice::Start {
+        scenario.stored_bytes = parse_size(quantity)?;
+        return Ok(changed);
+    }
+    let at = parse_clock(quantity).ok_or("Write the time in minutes and seconds, as in 1:30.")?;
     if let StepChoice::At(index) = choice
         && index < scenario.steps.len()
     {

@@ -40,6 +40,7 @@ use self::share::ShareDialog;
 use self::share_group::ShareGroupConfigs;
 use self::topics::{AddPartitions, EditConfigs, NewTopic, Reassign};
 use self::until::RunUntil;
+use super::compare::menu::NameDialog;
 use super::compare::report::share_dialog;
 use super::compare::step::StepDialog;
 use super::context::Ui;
@@ -85,6 +86,7 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
     let has_kafka_timeouts = app.screen.timing.has_kafka_timeouts;
     let now = Duration::from_micros(app.screen.clock.now_micros);
     let find_group = |id: &Rc<str>| app.screen.groups.iter().find(|group| group.id == *id);
+    let comparison = || app.compare.current().map(|entry| entry.comparison.clone());
     match dialog {
         Dialog::NewProducer | Dialog::NewConsumer | Dialog::NewProcessor | Dialog::Send { .. } if topics.is_empty() => {
             html! { <TopicNeeded title="No topics yet" text="Create a topic first." /> }
@@ -170,7 +172,10 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
         Dialog::RenameProject => html! { <RenameProject /> },
         Dialog::Import => html! { <ImportDialog /> },
         Dialog::Step(choice) => html! {
-            if let Some(comparison) = app.compare.comparison.clone() { <StepDialog {comparison} choice={*choice} /> }
+            if let Some(comparison) = comparison() { <StepDialog {comparison} choice={*choice} /> }
+        },
+        Dialog::NameComparison(variant) => html! {
+            if let Some(comparison) = comparison() { <NameDialog {comparison} variant={*variant} /> }
         },
         Dialog::ShareComparison => share_comparison(app),
         Dialog::Code(name) => super::code::dialog(app, name.as_deref()),
@@ -180,8 +185,8 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
 
 /// Before the first run there are no results, and the link has the comparison as it is being edited.
 fn share_comparison(app: &App) -> Html {
-    let comparison = app.compare.played.as_deref().or(app.compare.comparison.as_deref());
-    comparison.map(share_dialog).unwrap_or_default()
+    let entry = app.compare.current();
+    entry.map(|entry| share_dialog(entry.played.as_ref().unwrap_or(&entry.comparison))).unwrap_or_default()
 }
 
 fn mirror_maker(app: &App) -> Html {

@@ -147,7 +147,7 @@ fn tab_content(app: &App, set_counts: UseStateSetter<Counts>) -> Html {
                 has_requests={!app.log.is_empty()} selected={selected_request} figure={evidence_figure(app)} />
         },
         Tab::Runs => html! {
-            <RunList compare={app.compare.clone()} current={(!app.is_replay()).then_some(app.screen.history.branch)}
+            <RunList current={(!app.is_replay()).then_some(app.screen.history.branch)}
                 refresh={(app.refresh_key(METRICS_REFRESH_MILLIS), app.screen.clock.paused)} />
         },
         Tab::Terminal => html! {

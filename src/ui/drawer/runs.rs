@@ -8,7 +8,7 @@ use shore_experiment::project::RunSummary;
 use shore_experiment::scenario::clock;
 use shore_page_model::protocol::{ProjectCommand, ProjectDetails, RunChoice};
 use shore_page_model::state::summary::outcomes;
-use shore_page_model::state::{CompareState, Dialog, RefreshKey};
+use shore_page_model::state::{Dialog, RefreshKey};
 use wasm_bindgen_futures::spawn_local;
 use yew::prelude::*;
 
@@ -18,7 +18,6 @@ use crate::ui::projects::day_of;
 
 #[derive(PartialEq, Properties)]
 pub struct RunsProps {
-    pub compare: Rc<CompareState>,
     /// The number of the run on the stage. `None` while that is a run of a comparison.
     pub current: Option<u32>,
     pub refresh: (RefreshKey, bool),
@@ -71,8 +70,7 @@ fn row(ui: &Ui, run: &RunSummary, props: &RunsProps) -> Html {
         html! { <button class="button plain slim" aria-label={name} {onclick}>{ label }</button> }
     };
     let share = ui.on_open(if is_current { Dialog::Share } else { Dialog::ShareRun(number) });
-    let state = props.compare.clone();
-    let compare = ui.on_click(move |ui| spawn_local(compare_run(ui.clone(), state.clone(), number)));
+    let compare = ui.on_click(move |ui| spawn_local(compare_run(ui.clone(), number)));
     let step = |(index, (at, about)): (usize, &(String, String))| {
         html! { <>{ (index > 0).then_some(", ") }<code class="muted">{ at }</code>{ " " }{ about }</> }
     };

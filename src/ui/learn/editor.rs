@@ -6,7 +6,7 @@ use std::rc::Rc;
 use gloo::utils::window;
 use shore_lesson::challenge::{ChallengeText, RUNS, StepKind};
 use shore_lesson::{Course, Kind};
-use shore_page_model::protocol::{ChallengeUpdate, FromWorker, Solution, Start, StartError, TestUpdate};
+use shore_page_model::protocol::{ChallengeUpdate, FromWorker, RunUpdate, Solution, Start, StartError};
 use shore_page_model::state::{Msg, WorkerState};
 use shore_view::message::ErrorText;
 use web_sys::HtmlTextAreaElement;
@@ -206,11 +206,11 @@ fn use_check(file: Rc<str>, check: &UseStateHandle<Check>) {
 }
 
 /// Returns the result of the check, once the updates so far decide it.
-fn judge_reference(update: TestUpdate, passed_runs: &Cell<u32>) -> Option<Check> {
+fn judge_reference(update: RunUpdate, passed_runs: &Cell<u32>) -> Option<Check> {
     let run = match update {
-        TestUpdate::Prepared(_) => return None,
-        TestUpdate::Failed(reason) => return Some(Check::Failed(ErrorText { text: reason, line: None })),
-        TestUpdate::Run(run) => run,
+        RunUpdate::Prepared(_) | RunUpdate::Progress(_) | RunUpdate::Compared(_) => return None,
+        RunUpdate::Failed(reason) => return Some(Check::Failed(ErrorText { text: reason, line: None })),
+        RunUpdate::Tested(run) => run,
     };
     if let Some(step) = run.steps.iter().find(|step| step.kind == StepKind::BrokenGuarantee) {
         return Some(Check::Failed(format!("the solution fails run {}. {}", run.number, step.text).into()));

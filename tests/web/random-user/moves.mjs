@@ -360,14 +360,17 @@ async function runComparison(user) {
   await button(page, 'Run again').waitFor();
 }
 
-/** The page may only replace the user's steps after a confirmation. */
+/** A run becomes a new comparison. If the user deletes that, the earlier one must be as it was. */
 async function compareRun(user, pick) {
   const { page } = user;
   await button(page, `Compare: run ${await currentRun(page)}`).click();
-  await scenario(page).or(dialog(page)).waitFor();
-  if (!(await dialog(page).isVisible())) return;
-  if (pick([true, false])) return user.closeDialog();
-  await button(dialog(page), 'Delete and replace').click();
   await scenario(page).waitFor();
-  user.project.comparison.times = [];
+  if (pick([true, false])) {
+    user.project.comparison = { times: [], variant: '' };
+    return;
+  }
+  await button(scenario(page), /^Comparison \d+$/).click();
+  await page.getByRole('menuitem', { name: 'Delete' }).click();
+  await button(dialog(page), 'Delete').click();
+  await waitForDialogClose(page);
 }

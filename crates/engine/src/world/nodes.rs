@@ -45,6 +45,11 @@ impl Engine {
         self.nodes.values().next().map(|slot| slot.config.cluster_id)
     }
 
+    /// The config of the first broker, even if it is down.
+    pub fn broker_config(&self) -> Option<&shore_broker::NodeConfig> {
+        self.nodes.values().find(|slot| slot.is_broker()).map(|slot| &slot.config)
+    }
+
     /// Whether all nodes are ready.
     pub fn is_ready(&self) -> bool {
         self.nodes.values().all(NodeSlot::is_ready)

@@ -1,91 +1,143 @@
 //! Compares variants: plays one scenario for each, with the same seeds.
 //!
-//! - `variant` changes the settings of a scenario.
-//! - `run` plays it once, and reads the figures from the ledger.
-//! - `results` turns the runs into a table, charts and a report.
+//! - `settings` applies the settings of a variant to the scenario, and `search` makes the variants from a range.
+//! - `cost` estimates a run, and refuses one that is too large.
+//! - `run` plays a variant once. `chance` has what its seed decides, `tracker` watches it, and `figures` sums it up.
+//! - `measure` lists the figures, and a `goal` is a limit for one of them.
+//! - `results` turns the runs into a table and a report, with `charts` and `notes`.
 
+mod chance;
+mod charts;
+mod cost;
+mod figures;
+mod goal;
+mod measure;
+mod notes;
 mod results;
 mod run;
-mod variant;
+mod search;
+mod settings;
+mod tracker;
 
 use std::fmt;
 
-use shore_base::Duration;
-use shore_history::recording::VERSION;
-use shore_sim::{Action, ClientAction};
 use shore_view::message::Pricing;
-use shore_view::text;
 
-pub(crate) use self::results::timeouts_note;
-pub use self::results::{Cell, Figure, Results, Row};
-pub use self::run::{Measure, RunResult, Series, run};
-pub use self::variant::{Variant, completions};
+pub use self::charts::Series;
+pub use self::cost::{Cost, Limits};
+pub use self::goal::Goal;
+pub use self::measure::{Figure, Measure, Quantity};
+pub(crate) use self::notes::timeouts_note;
+pub use self::results::{Cell, Entry, Results, Row, Verdict};
+pub use self::run::{RunResult, run};
+pub use self::search::Search;
+use self::settings::Settings;
+pub use self::settings::completions;
 use crate::ExperimentError;
-use crate::scenario::{PRODUCERS_START, Scenario, clock, comments};
+use crate::scenario::{Scenario, comments};
 
+/// Increases whenever the same comparison gives other figures. The addend counts the changes of Compare itself.
+pub const VERSION: u32 = shore_history::recording::VERSION + 1;
 /// Each variant has a letter.
 pub const LETTERS: [&str; 4] = ["A", "B", "C", "D"];
 /// The choices for the runs of each variant.
 pub const RUN_COUNTS: [u32; 4] = [1, 3, 5, 10];
-const DEFAULT_RUNS: u32 = 3;
-const MAX_END: Duration = Duration::from_mins(30);
-/// The ledger follows every record of a run.
-const MAX_RECORDS: u64 = 1_000_000;
-/// All disks of a run are in the memory of its worker.
-const MAX_DISK_BYTES: u64 = 1_000_000_000;
-/// The size of a generated record in a log, without a `size`, and what a batch adds to one with a `size`.
-const USUAL_RECORD_BYTES: u64 = 130;
-const RECORD_OVERHEAD_BYTES: u64 = 30;
+/// The ranges of two equal variants are disjoint in one of 10 comparisons with 3 runs, and in one of 126 with 5.
+const DEFAULT_RUNS: u32 = 5;
+
+/// The names of the comments that the file of a comparison can have. Those of examples have the last two.
+const COMMENTS: &str = "Name, Variant, Search, Goal, Runs, Pricing, Rows, Brokers, Controllers, Stored, Step, End, Version, Project, Title, Try";
 
 /// A scenario with its variants.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Comparison {
+    /// Can be empty.
+    pub name: String,
     pub scenario: Scenario,
-    /// As the visitor has typed them. An empty one is the set-up as it is.
-    pub variants: Vec<String>,
+    /// Those that the user has entered. [`Self::played_variants`] are those that run.
+    pub variants: Vec<Variant>,
+    /// Replaces the variants with the values of one setting.
+    pub search: Option<Search>,
+    pub goals: Vec<Goal>,
     /// The number of runs of each variant. Run `n` has the seed `n`.
     pub runs: u32,
-    /// Turns the traffic between zones into money. It does not affect the runs.
+    /// Turns the traffic between zones into money, and scales the projections. It does not affect the runs.
     pub pricing: Pricing,
+    /// The table also has the rows that do not matter in this scenario.
+    pub has_all_rows: bool,
 }
 
-/// What one run of a variant needs.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Cost {
-    pub records: u64,
-    pub disk_bytes: u64,
-    /// The time on one core of a usual laptop.
-    pub millis: u64,
+/// The texts of a variant, as the user has typed them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Variant {
+    /// Empty for the set-up as it is.
+    pub settings: String,
+    /// Can be empty.
+    pub name: String,
 }
 
 impl Default for Comparison {
     fn default() -> Self {
-        let variants = vec![String::new(); 2];
-        Self { scenario: Scenario::default(), variants, runs: DEFAULT_RUNS, pricing: Pricing::default() }
+        Self {
+            name: String::new(),
+            scenario: Scenario::default(),
+            variants: vec![Variant::default(); 2],
+            search: None,
+            goals: Vec::new(),
+            runs: DEFAULT_RUNS,
+            pricing: Pricing::default(),
+            has_all_rows: false,
+        }
     }
 }
 
 impl Comparison {
-    /// Reads the text that `to_string` writes: a [`Scenario`] with the comments `Variant`, `Runs` and `Pricing`.
+    /// Reads the text that `to_string` writes: a [`Scenario`] with more comments. docs/start/compare.md has an example.
     pub fn parse(text: &str) -> Result<Self, ExperimentError> {
-        let mut variants: Vec<String> = comments(text, "Variant").map(str::to_owned).collect();
+        let mut variants: Vec<Variant> = comments(text, "Variant").map(Variant::parse).collect();
         if variants.len() > LETTERS.len() {
             return Err(format!("a comparison has at most {} variants", LETTERS.len()).into());
         }
-        variants.resize(variants.len().max(2), String::new());
+        variants.resize(variants.len().max(1), Variant::default());
         let runs = comments(text, "Runs").next().map_or(Some(DEFAULT_RUNS), |runs| runs.parse().ok());
         let runs = runs.filter(|runs| RUN_COUNTS.contains(runs)).ok_or("a variant has 1, 3, 5 or 10 runs")?;
         let pricing = comments(text, "Pricing").next().map_or(Some(Pricing::default()), Pricing::parse);
         let pricing = pricing.ok_or("the pricing needs the dollars per GB and a scale, as in 0.02 100")?;
-        Ok(Self { scenario: Scenario::parse(text)?, variants, runs, pricing })
+        Ok(Self {
+            name: comments(text, "Name").next().unwrap_or_default().to_owned(),
+            scenario: Scenario::parse(text)?,
+            variants,
+            search: comments(text, "Search").next().map(Search::parse).transpose()?,
+            goals: comments(text, "Goal").map(Goal::parse).collect::<Result<_, _>>()?,
+            runs,
+            pricing,
+            has_all_rows: comments(text, "Rows").any(|rows| rows == "all"),
+        })
     }
 
-    /// Whether the text of an example is a comparison.
+    /// Like [`Self::parse`], for a file that a person may have edited. A misspelled goal must not be a plain comment.
+    pub fn parse_file(text: &str) -> Result<Self, ExperimentError> {
+        if !Self::is_in(text) || text.starts_with(crate::project::HEADER) {
+            return Err("this is not a comparison; choose \"Save as a file\" in the menu of one in Compare".into());
+        }
+        for line in text.lines().filter(|line| line.trim_start().starts_with('#')) {
+            let Some((name, _)) = line.trim_start_matches(['#', ' ', '\t']).split_once(':') else { continue };
+            let is_known = COMMENTS.split(", ").any(|known| line.starts_with(&format!("# {known}:")));
+            if !is_known && !name.contains(' ') {
+                return Err(
+                    format!("\"{line}\" has no effect; begin it as in \"# Goal:\", with one of {COMMENTS}").into()
+                );
+            }
+        }
+        Self::parse(text)
+    }
+
+    /// Whether the text of an example or of a link is a comparison.
     pub fn is_in(text: &str) -> bool {
-        comments(text, "Variant").next().is_some()
+        comments(text, "Variant").chain(comments(text, "Search")).next().is_some()
     }
 
-    /// The text for a link, which also names the version and the project.
+    /// The text for a link or a file, which also names the version and the project.
     pub fn to_link_text(&self, project: &str) -> String {
         format!("# Version: {VERSION}\n# Project: {}\n{self}", project.replace(char::is_control, " "))
     }
@@ -100,126 +152,116 @@ impl Comparison {
         comments(text, "Version").any(|version| version != VERSION.to_string())
     }
 
-    /// The name of a variant in tables and charts.
-    pub fn title(&self, variant: usize) -> &str {
-        Some(self.variants[variant].trim()).filter(|text| !text.is_empty()).unwrap_or("as set up")
+    /// The title of a report.
+    pub fn title(&self, project: &str) -> String {
+        match (project, self.name.trim()) {
+            ("", "") => "Comparison".to_owned(),
+            (one, "") | ("", one) => one.to_owned(),
+            (project, name) => format!("{project}: {name}"),
+        }
     }
 
-    /// The scenario of a variant.
+    /// The variants that run. Those of a search are named after their values, and an invalid search has none.
+    pub fn played_variants(&self) -> Vec<Variant> {
+        match &self.search {
+            Some(search) => search.variants().unwrap_or_default(),
+            None => self.variants.clone(),
+        }
+    }
+
+    /// Whether the runs of one comparison are also those of the other. Names and goals only change their presentation.
+    pub fn has_same_runs(&self, other: &Self) -> bool {
+        let settings =
+            |comparison: &Self| Vec::from_iter(comparison.played_variants().into_iter().map(|it| it.settings));
+        let is_same_kind = self.search.is_some() == other.search.is_some();
+        is_same_kind && self.scenario == other.scenario && settings(self) == settings(other)
+    }
+
+    /// The scenario of one of [`Self::played_variants`].
     pub fn scenario_of(&self, variant: usize) -> Result<Scenario, ExperimentError> {
-        Variant::parse(&self.variants[variant])?.apply(&self.scenario)
+        let variants = self.played_variants();
+        Settings::parse(&variants.get(variant).ok_or("there is no such variant")?.settings)?.apply(&self.scenario)
     }
 
     /// Refuses a comparison that cannot run. Otherwise returns the cost of each variant.
-    pub fn check(&self) -> Result<Vec<Cost>, ExperimentError> {
-        self.check_times()?;
+    pub fn check(&self, limits: Limits) -> Result<Vec<Cost>, ExperimentError> {
+        self.scenario.check_times(limits.length())?;
+        if let Some(search) = &self.search {
+            search.variants()?;
+            if self.goals.is_empty() {
+                return Err("a search needs a goal, such as a limit for the latency; add one".into());
+            }
+        }
+        for goal in &self.goals {
+            goal.limit()?;
+        }
         let mut scenarios: Vec<Scenario> = Vec::new();
         let mut costs = Vec::new();
-        for (variant, letter) in LETTERS.iter().enumerate().take(self.variants.len()) {
-            let scenario = self.scenario_of(variant).map_err(|error| format!("in variant {letter}, {error}"))?;
-            if let Some(same) = scenarios.iter().position(|other| *other == scenario) {
-                let advice = "enter the settings that differ, such as acks=1";
-                return Err(format!("the variants {} and {letter} are the same; {advice}", LETTERS[same]).into());
+        for variant in 0..self.played_variants().len() {
+            let in_variant = |error: String| format!("{}, {error}", self.locate(variant));
+            let scenario = self.scenario_of(variant).map_err(|error| in_variant(error.into()))?;
+            if let Some(same) = scenarios.iter().position(|other| *other == scenario).filter(|_| self.search.is_none())
+            {
+                let [one, other] = [same, variant].map(|index| LETTERS[index]);
+                let advice = "enter the settings that differ, such as acks=1, or remove one";
+                return Err(format!("the variants {one} and {other} are the same; {advice}").into());
             }
             scenario.check_leaders()?;
-            scenario.check_deployments().map_err(|error| format!("in variant {letter}, {error}"))?;
-            let cost = estimate(&scenario);
-            if let Some((first, ..)) = scenario.set_up.second_cluster().filter(|_| cost.records == 0) {
-                let way_out = "add one there, or rewind to a time before the failover";
-                return Err(format!("no simulated producer sends records in {first}; {way_out}").into());
-            }
-            if cost.records == 0 {
-                return Err("no simulated producer sends records; add one on the stage".into());
-            }
-            if cost.records > MAX_RECORDS {
-                let [records, limit] = [cost.records, MAX_RECORDS].map(|count| text::format_number(count as i64));
-                let problem = format!("a run has {records} records, and Compare can count {limit}");
-                return Err(format!("{problem}; lower the load, or end the run earlier").into());
-            }
-            if cost.disk_bytes > MAX_DISK_BYTES {
-                let [bytes, limit] = [cost.disk_bytes, MAX_DISK_BYTES].map(text::size);
-                let problem = format!("a run writes {bytes} to its replicas, and a tab holds {limit}");
-                return Err(format!("{problem}; use smaller records, lower the load, or end the run earlier").into());
-            }
+            scenario.check_deployments().map_err(in_variant)?;
+            costs.push(limits.check(&scenario)?);
             scenarios.push(scenario);
-            costs.push(cost);
         }
         Ok(costs)
     }
 
-    fn check_times(&self) -> Result<(), String> {
-        let Scenario { steps, end, .. } = &self.scenario;
-        if *end <= PRODUCERS_START || *end > MAX_END {
-            return Err(format!("the end must be after {} and at most {}", clock(PRODUCERS_START), clock(MAX_END)));
-        }
-        match steps.iter().find(|step| !(PRODUCERS_START..*end).contains(&step.at)) {
-            Some(step) => Err(format!(
-                "the step at {} is not between the start of the producers and the end; change its time",
-                clock(step.at)
-            )),
-            None => Ok(()),
+    /// The start of an error about a variant, such as "in variant A".
+    fn locate(&self, variant: usize) -> String {
+        match &self.search {
+            Some(_) => format!("with {}", self.played_variants()[variant].settings),
+            None => format!("in variant {}", LETTERS[variant]),
         }
     }
 
     /// All runs as pairs of a variant and a number. The variants take turns, so that all columns fill together.
     pub fn schedule(&self) -> Vec<(usize, u32)> {
-        (1..=self.runs).flat_map(|number| (0..self.variants.len()).map(move |variant| (variant, number))).collect()
+        let variants = self.played_variants().len();
+        (1..=self.runs).flat_map(|number| (0..variants).map(move |variant| (variant, number))).collect()
+    }
+}
+
+impl Variant {
+    fn parse(text: &str) -> Self {
+        let (settings, name) = text.split_once('#').unwrap_or((text, ""));
+        Self { settings: settings.trim().to_owned(), name: name.trim().to_owned() }
+    }
+
+    /// Its settings in tables and charts.
+    pub fn describe(&self) -> &str {
+        Some(self.settings.trim()).filter(|text| !text.is_empty()).unwrap_or("as set up")
     }
 }
 
 impl fmt::Display for Comparison {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for variant in &self.variants {
-            writeln!(f, "# Variant: {variant}")?;
+        if !self.name.is_empty() {
+            writeln!(f, "# Name: {}", self.name.replace(char::is_control, " "))?;
+        }
+        for Variant { settings, name } in &self.variants {
+            let separator = if name.is_empty() { "" } else { " # " };
+            writeln!(f, "# Variant: {settings}{separator}{name}")?;
+        }
+        if let Some(search) = &self.search {
+            writeln!(f, "# Search: {search}")?;
+        }
+        for goal in &self.goals {
+            writeln!(f, "# Goal: {goal}")?;
         }
         if self.pricing != Pricing::default() {
             writeln!(f, "# Pricing: {}", self.pricing.to_text())?;
         }
+        if self.has_all_rows {
+            writeln!(f, "# Rows: all")?;
+        }
         write!(f, "# Runs: {}\n{}", self.runs, self.scenario)
     }
-}
-
-/// The factors are between the times of the release build in Chromium on a slow core and on a fast one.
-fn estimate(scenario: &Scenario) -> Cost {
-    let mut cost = Cost::default();
-    let set_up = &scenario.set_up;
-    let mut requests = 0;
-    for producer in set_up.producers() {
-        let rate_change = |step: &crate::scenario::Step| match step.action() {
-            Action::Client(name, ClientAction::SetRate { rate }) if name == producer.name => Some((step.at, rate)),
-            _ => None,
-        };
-        let (_, partitions, replicas) =
-            set_up.topics().find(|(name, ..)| *name == producer.topic).unwrap_or(("", 1, 1));
-        let mut records = 0;
-        let mut since = PRODUCERS_START;
-        let mut rate = producer.rate;
-        for (at, next_rate) in scenario.steps.iter().filter_map(rate_change).chain([(scenario.end, rate)]) {
-            let millis = at.saturating_sub(since).as_millis() as u64;
-            let in_period = (rate.in_1000_seconds() * millis).div_ceil(1_000_000);
-            records += in_period;
-            let batches =
-                millis * partitions.min(set_up.brokers as usize) as u64 / (producer.linger.as_millis() as u64 + 2);
-            requests += in_period.min(batches) * (replicas as u64 + 1);
-            since = at;
-            rate = next_rate;
-        }
-        let records = records.min(producer.limit.unwrap_or(u64::MAX));
-        let size = match (producer.size, producer.generator) {
-            (Some(size), _) | (None, shore_sim::Generator::Noise(size)) => u64::from(size) + RECORD_OVERHEAD_BYTES,
-            (None, _) => USUAL_RECORD_BYTES,
-        };
-        cost.records += records;
-        cost.disk_bytes = cost.disk_bytes.saturating_add(records.saturating_mul(size * replicas as u64));
-    }
-    if set_up.second_cluster().is_some() {
-        // MirrorMaker writes each record again.
-        cost.records *= 2;
-        cost.disk_bytes = cost.disk_bytes.saturating_mul(2);
-        requests *= 2;
-    }
-    let clients = set_up.consumers().count() as u64 + set_up.brokers as u64;
-    cost.millis =
-        100 + scenario.end.as_secs() * clients / 10 + requests / 70 + cost.records / 200 + cost.disk_bytes / 400_000;
-    cost
 }

@@ -1,30 +1,17 @@
-//! Turns the runs of a comparison into a table, charts and a report.
+//! Turns the runs of a comparison into a table and a report.
 
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_base::{Duration, SmallSort};
-use shore_broker::{broker_config_default, default_configs};
-use shore_sim::{Action, ClientSpec, ClusterAction, LinkAction, NodeAction, SecurityAction, ZoneAction};
-use shore_view::message::{LEFT_OUT, Pricing};
+use shore_base::SmallSort;
 use shore_view::text;
 
-use super::{Comparison, LETTERS, Measure, RunResult};
-use crate::import::TAB_RETENTION;
-use crate::report::{Line, MODEL, Plot, Report};
-use crate::scenario::{PRODUCERS_START, Scenario, SetUp, clock};
+use super::figures::USUAL_WRITE;
+use super::{Comparison, Figure, LETTERS, Measure, RunResult};
+use crate::report::{MODEL, Report};
+use crate::scenario::clock;
 
-/// A healthy cluster acknowledges a record within this time, also with a usual `linger.ms`.
-const USUAL_WRITE_MICROS: u64 = 250_000;
-/// A run always ends with some records on their way. An older one is stuck, or in a backlog.
-const USUAL_WAIT_MICROS: u64 = 1_000_000;
-const FAILOVER_NOTES: [&str; 2] = [
-    "Records that were never copied count as lost, also in topics that MirrorMaker leaves out.",
-    "MirrorMaker translates offsets at intervals, so the time of the failure decides how many records are handled twice. \
-     All runs have the same times, so move the steps to find the worst case.",
-];
-
-/// The runs of a comparison that have finished.
+/// The runs of a comparison that have finished. Their order has no effect.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Results {
     pub runs: Vec<Rc<RunResult>>,
@@ -38,29 +25,44 @@ pub struct Row {
 
 /// The values of one variant.
 pub struct Cell {
-    pub median: Figure,
+    pub median: Entry,
     /// The lowest and the highest value, if they read differently.
-    pub range: Option<(Figure, Figure)>,
-}
-
-/// A value, and the run that it is from.
-pub struct Figure {
-    pub text: String,
+    pub range: Option<(Entry, Entry)>,
     /// The value is 0, or too small to matter.
     pub is_none: bool,
+    /// Some run has missed a goal for this measure.
+    pub misses_goal: bool,
+}
+
+/// A value in a cell, and the run that it is from.
+pub struct Entry {
+    pub text: String,
     pub run: Rc<RunResult>,
+}
+
+/// How many runs of a variant have met all goals.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Verdict {
+    pub passed: u32,
+    pub finished: u32,
+    planned: u32,
 }
 
 impl Results {
     /// Whether stored results can be those of this comparison.
     pub fn belong_to(&self, comparison: &Comparison) -> bool {
-        self.runs.iter().all(|run| run.variant < comparison.variants.len() && run.figures.len() <= Measure::ALL.len())
+        let variants = comparison.played_variants().len();
+        self.runs.iter().all(|run| run.variant < variants && run.figures.len() == Measure::ALL.len())
+    }
+
+    pub fn is_complete(&self, comparison: &Comparison) -> bool {
+        self.runs.len() >= comparison.schedule().len()
     }
 
     /// The runs of a variant, sorted by a figure.
-    fn sorted(&self, variant: usize, measure: Measure) -> Vec<&Rc<RunResult>> {
+    pub(super) fn sorted(&self, variant: usize, measure: Measure) -> Vec<&Rc<RunResult>> {
         let mut runs: Vec<_> = self.runs.iter().filter(|run| run.variant == variant).collect();
-        runs.small_sort_by_key(|run| (run.figure(measure), run.number));
+        runs.small_sort_by_key(|run| (run.figure(measure).value, run.number));
         runs
     }
 
@@ -70,265 +72,272 @@ impl Results {
         runs.get(runs.len().saturating_sub(1) / 2).copied()
     }
 
-    /// The rows of the table.
-    pub fn table(&self, variants: usize, pricing: Pricing) -> Vec<Row> {
-        let cell = |variant: usize, measure: Measure| {
-            let runs = self.sorted(variant, measure);
-            // In a range, a time is always a number.
-            let hides_pause = measure == Measure::WritePause && runs.last()?.figure(measure) < USUAL_WRITE_MICROS;
-            let lowest = figure(runs.first()?, measure, hides_pause, pricing);
-            let highest = figure(runs.last()?, measure, hides_pause, pricing);
-            let range = (lowest.text != highest.text).then_some((lowest, highest));
-            Some(Cell { median: figure(self.median(variant, measure)?, measure, hides_pause, pricing), range })
-        };
-        let row = |measure| Row { measure, cells: (0..variants).map(|variant| cell(variant, measure)).collect() };
-        Measure::ALL.into_iter().filter(|measure| self.has_row(*measure)).map(row).collect()
-    }
-
-    /// Some rows appear only if the other figures would mislead without them.
-    fn has_row(&self, measure: Measure) -> bool {
-        let values = || self.runs.iter().map(|run| run.figure(measure));
-        match measure {
-            Measure::LostUnacknowledged
-            | Measure::Failed
-            | Measure::Duplicated
-            | Measure::DeletedUnread
-            | Measure::ZoneRate => values().any(|value| value > 0),
-            // The latency counts only the records that have arrived.
-            Measure::FinalLag | Measure::FinalWait => {
-                self.runs.iter().any(|run| run.figure(Measure::FinalWait) > USUAL_WAIT_MICROS)
-            }
-            // A producer with a full buffer sends fewer records.
-            Measure::Sent => values().max().unwrap_or(0) * 98 > values().min().unwrap_or(0) * 100,
-            _ => true,
+    /// The rows of the table. A search has those of its goals and of its losses, and shows them as columns.
+    pub fn table(&self, comparison: &Comparison) -> Vec<Row> {
+        let mut measures = self.measures(comparison);
+        if comparison.search.is_some() {
+            let has_loss =
+                |measure: Measure| measure.is_loss() && self.runs.iter().any(|run| run.figure(measure).value > 0);
+            measures
+                .retain(|measure| has_loss(*measure) || comparison.goals.iter().any(|goal| goal.measure == *measure));
         }
+        measures.into_iter().map(|measure| self.row(comparison, measure)).collect()
     }
 
-    /// The titles of all charts.
-    pub fn chart_titles(&self) -> Vec<&str> {
-        self.runs.iter().take(1).flat_map(|run| &run.series).map(|series| series.title.as_str()).collect()
+    pub fn row(&self, comparison: &Comparison, measure: Measure) -> Row {
+        let variants = 0..comparison.played_variants().len();
+        Row { measure, cells: variants.map(|variant| self.cell(comparison, variant, measure)).collect() }
     }
 
-    /// The two charts in which the variants most likely differ.
-    pub fn default_charts(&self) -> [usize; 2] {
-        let Some(first) = self.runs.first() else { return [0, 1] };
-        let varies = |measure: Measure, factor: u64| {
-            let values = || self.runs.iter().map(move |run| run.figure(measure));
-            values().max().unwrap_or(0) * 10 > values().min().unwrap_or(0) * factor
+    fn cell(&self, comparison: &Comparison, variant: usize, measure: Measure) -> Option<Cell> {
+        let runs = self.sorted(variant, measure);
+        let [lowest, median, highest] = [*runs.first()?, self.median(variant, measure)?, *runs.last()?];
+        // In a range, a time is always a number.
+        let is_usual_pause =
+            measure == Measure::WritePause && u128::from(highest.figure(measure).value) < USUAL_WRITE.as_micros();
+        let entry = |run: &Rc<RunResult>| {
+            let figure = if is_usual_pause { Figure::default() } else { run.figure(measure) };
+            Entry { text: measure.format(figure, comparison.pricing), run: run.clone() }
         };
-        let has_lag = self.runs.iter().any(|run| run.figure(Measure::HighestLag) > 100);
-        let wanted = [
-            (Measure::Lost, varies(Measure::Lost, 0)),
-            (Measure::ZoneRate, varies(Measure::ZoneRate, 11)),
-            (Measure::NetworkBytes, varies(Measure::NetworkBytes, 15)),
-            (Measure::HighestLag, has_lag),
-            (Measure::Latency, varies(Measure::Latency, 0)),
-            (Measure::WritePause, true),
-            (Measure::NetworkBytes, true),
-        ];
-        // With several groups, the lag of the one that is furthest behind.
-        let peak =
-            |index: &usize| first.series[*index].points.iter().flatten().fold(0.0_f32, |max, it| max.max(*it)) as u64;
-        let find = |measure| {
-            let is_match = |index: &usize| {
-                let series = &first.series[*index];
-                series.measure == measure && (measure != Measure::HighestLag || series.title.starts_with("Lag"))
-            };
-            (0..first.series.len()).filter(is_match).max_by_key(peak)
-        };
-        let mut found = wanted.into_iter().filter(|(_, is_wanted)| *is_wanted).filter_map(|(measure, _)| find(measure));
-        [found.next().unwrap_or(0), found.next().unwrap_or(1)]
-    }
-
-    /// A chart with the median run of each variant as a line, and the range of its runs as a band.
-    pub fn plot(&self, comparison: &Comparison, chart: usize) -> Option<Plot> {
-        let first = self.runs.first()?;
-        let series = first.series.get(chart)?;
-        let line = |variant: usize| {
-            let points = self.median(variant, series.measure)?.series.get(chart)?.points.clone();
-            let runs = self.sorted(variant, series.measure);
-            let range_at = |index: usize| {
-                let values = runs.iter().filter_map(|run| *run.series.get(chart)?.points.get(index)?);
-                values.map(|value| (value, value)).reduce(|one, other| (one.0.min(other.0), one.1.max(other.1)))
-            };
-            let band = (0..points.len()).map(range_at).collect();
-            Some(Line { label: LETTERS[variant].to_owned(), style: variant, points, band })
-        };
-        let steps = &comparison.scenario.steps;
-        Some(Plot {
-            title: series.title.clone(),
-            subtitle: series.subtitle.clone(),
-            unit: series.unit,
-            first_second: 0,
-            seconds_per_point: first.seconds_per_point,
-            marks: steps.iter().map(|step| (step.at, step.describe())).collect(),
-            lines: (0..comparison.variants.len()).filter_map(line).collect(),
+        let mut goals = comparison.goals.iter().filter(|goal| goal.measure == measure);
+        Some(Cell {
+            is_none: is_usual_pause || highest.figure(measure).value == 0,
+            misses_goal: goals
+                .any(|goal| runs.iter().any(|run| !goal.is_met_by(run.figure(measure), comparison.pricing))),
+            median: entry(median),
+            range: Some((entry(lowest), entry(highest))).filter(|(low, high)| low.text != high.text),
         })
     }
 
-    /// The run of each line of [`Self::plot`].
-    pub fn runs_of_lines(&self, comparison: &Comparison, chart: usize) -> impl Iterator<Item = &Rc<RunResult>> {
-        let series = self.runs.first().and_then(|run| run.series.get(chart));
-        let medians = (0..comparison.variants.len()).filter_map(move |variant| self.median(variant, series?.measure));
-        medians.filter(move |run| chart < run.series.len())
+    /// The measures that matter in this comparison.
+    pub fn measures(&self, comparison: &Comparison) -> Vec<Measure> {
+        let has_row = |measure: &Measure| {
+            let figures = || self.runs.iter().map(|run| run.figure(*measure));
+            let is_goal = comparison.goals.iter().any(|goal| goal.measure == *measure);
+            let is_telling = match measure {
+                // A producer with a full buffer sends fewer records.
+                Measure::Sent => self.medians_differ(comparison, *measure, 2),
+                Measure::NetworkBytes => self.medians_differ(comparison, *measure, 20),
+                Measure::ProjectedDisk => {
+                    self.medians_differ(comparison, *measure, 20) && self.differs(comparison, *measure)
+                }
+                _ => false,
+            };
+            comparison.has_all_rows || is_goal || is_telling || figures().any(|figure| figure.is_notable)
+        };
+        Measure::ALL.iter().copied().filter(has_row).collect()
+    }
+
+    fn medians_differ(&self, comparison: &Comparison, measure: Measure, percent: u64) -> bool {
+        let variants = 0..comparison.played_variants().len();
+        let medians = variants.filter_map(|variant| Some(self.median(variant, measure)?.figure(measure).value));
+        medians.clone().max().unwrap_or(0) / 100 * (100 - percent) > medians.min().unwrap_or(0)
+    }
+
+    /// Whether the ranges of some two variants are disjoint.
+    pub(super) fn differs(&self, comparison: &Comparison, measure: Measure) -> bool {
+        let row = self.row(comparison, measure);
+        let cells = || row.cells.iter().flatten();
+        cells().any(|one| cells().any(|other| one.is_below(other, measure)))
+    }
+
+    /// One for each variant. Empty without goals.
+    pub fn verdicts(&self, comparison: &Comparison) -> Vec<Verdict> {
+        let meets_goals = |run: &&Rc<RunResult>| {
+            comparison.goals.iter().all(|goal| goal.is_met_by(run.figure(goal.measure), comparison.pricing))
+        };
+        let verdict = |variant: usize| {
+            let runs = self.runs.iter().filter(|run| run.variant == variant);
+            let passed = runs.clone().filter(meets_goals).count() as u32;
+            Verdict { passed, finished: runs.count() as u32, planned: comparison.runs }
+        };
+        (0..comparison.played_variants().len()).filter(|_| !comparison.goals.is_empty()).map(verdict).collect()
+    }
+
+    /// Whether all variants meet the goals in every run, or in a search some value does.
+    pub fn meets_goals(&self, comparison: &Comparison) -> bool {
+        let verdicts = self.verdicts(comparison);
+        if comparison.search.is_some() {
+            verdicts.iter().any(Verdict::is_met)
+        } else {
+            verdicts.iter().all(Verdict::is_met)
+        }
+    }
+
+    /// The result of a search that has finished.
+    pub fn conclusion(&self, comparison: &Comparison) -> Option<String> {
+        let search =
+            comparison.search.as_ref().filter(|_| self.is_complete(comparison) && !comparison.goals.is_empty())?;
+        Some(search.conclude(&self.verdicts(comparison)))
     }
 
     /// What the figures are, such as "Median and range of 3 runs".
     pub fn caption(&self, comparison: &Comparison) -> String {
-        let total = comparison.schedule().len();
         match comparison.runs {
-            _ if self.runs.len() < total => format!("Incomplete: {} of {total} runs", self.runs.len()),
+            _ if !self.is_complete(comparison) => {
+                format!("Incomplete: {} of {} runs", self.runs.len(), comparison.schedule().len())
+            }
             1 => "One run of each variant".to_owned(),
             runs => format!("Median and range of {runs} runs"),
         }
     }
 
-    /// `None` if the table has no costs.
-    pub fn cost_note(&self, pricing: Pricing) -> Option<String> {
-        self.has_row(Measure::ZoneRate).then(|| pricing.assumptions())
+    /// Whether the table says which ranges overlap.
+    pub fn shows_overlaps(&self, comparison: &Comparison) -> bool {
+        comparison.search.is_none() && comparison.variants.len() > 1 && comparison.runs > 1
     }
 
-    /// The results for a design document.
-    pub fn report(&self, comparison: &Comparison, title: &str, charts: [usize; 2]) -> Report {
-        let pricing = comparison.pricing;
-        let variants = comparison.variants.len();
-        let heads = (0..variants).map(|variant| format!("{}: {}", LETTERS[variant], comparison.title(variant)));
-        let mut table = vec![[self.caption(comparison)].into_iter().chain(heads).collect()];
-        for Row { measure, cells } in self.table(variants, pricing) {
-            let text = |cell: Option<Cell>| match cell {
-                Some(Cell { median, range: Some((low, high)) }) => {
-                    format!("{} ({} to {})", median.text, low.text, high.text)
-                }
-                Some(Cell { median, range: None }) => median.text,
-                None => "no run".to_owned(),
-            };
-            table.push([measure.label().to_owned()].into_iter().chain(cells.into_iter().map(text)).collect());
+    /// The warnings of the comparison, and what the signs in the table mean.
+    pub fn warnings(&self, comparison: &Comparison) -> Vec<String> {
+        let mut warnings = comparison.warnings();
+        let rows = self.table(comparison);
+        if rows.iter().any(|row| self.runs.iter().any(|run| run.figure(row.measure).is_lower_bound)) {
+            let advice = "It meets no goal. A later end shows whether it is final.";
+            warnings.push(format!("A figure with ≥ was still growing at the end of its run. {advice}"));
         }
+        warnings
+    }
+
+    /// What else a reader must know to trust the results.
+    pub fn notes(&self, comparison: &Comparison) -> Vec<String> {
+        comparison.notes(&self.measures(comparison))
+    }
+
+    /// The results for a design document, with the charts that have these titles.
+    pub fn report(&self, comparison: &Comparison, title: &str, charts: &[String]) -> Report {
         let scenario = &comparison.scenario;
-        let mut steps = vec![(clock(PRODUCERS_START), "The producers start".to_owned())];
+        let mut steps = vec![scenario.describe_start()];
         steps.extend(scenario.describe_steps());
         steps.push((clock(scenario.end), "End".to_owned()));
-        let mut notes = vec![MODEL.to_owned()];
-        notes.extend(comparison.notes());
-        notes.extend(self.cost_note(pricing));
+        let goals: Vec<String> = comparison.goals.iter().map(|goal| goal.describe()).collect();
+        let mut summary = Vec::from_iter(self.conclusion(comparison));
+        summary.extend((!goals.is_empty()).then(|| format!("Goals. {}.", goals.join(". "))));
+        let fixed = comparison.search.as_ref().filter(|search| search.settings.contains('='));
+        summary.extend(fixed.map(|search| format!("The search is for {search}.")));
         Report {
             title: title.to_owned(),
             set_up: scenario.set_up.describe(),
             steps,
-            table,
-            plots: charts.into_iter().filter_map(|chart| self.plot(comparison, chart)).collect(),
-            notes,
+            summary,
+            table: if comparison.search.is_some() { self.texts_by_value(comparison) } else { self.texts(comparison) },
+            plots: charts.iter().filter_map(|chart| Some(self.plot(comparison, chart)?.0)).collect(),
+            notes: [self.warnings(comparison), vec![MODEL.to_owned()], self.notes(comparison)].concat(),
         }
+    }
+
+    /// A row for each measure.
+    fn texts(&self, comparison: &Comparison) -> Vec<Vec<String>> {
+        let shows_overlaps = self.shows_overlaps(comparison);
+        let mut head = vec![self.caption(comparison)];
+        for (variant, letter) in comparison.variants.iter().zip(LETTERS) {
+            head.push(match variant.name.trim() {
+                "" => format!("{letter}: {}", variant.describe()),
+                name => format!("{letter}: {name} ({})", variant.describe()),
+            });
+        }
+        head.extend(shows_overlaps.then(|| Row::OVERLAPS.to_owned()));
+        let mut table = vec![head];
+        for row in self.table(comparison) {
+            let mut texts = vec![row.measure.label().to_owned()];
+            texts.extend(row.cells.iter().map(cell_text));
+            texts.extend(shows_overlaps.then(|| row.describe_overlaps()));
+            table.push(texts);
+        }
+        if !comparison.goals.is_empty() {
+            let mut texts = vec!["Goals".to_owned()];
+            texts.extend(self.verdicts(comparison).iter().map(Verdict::describe));
+            texts.extend(shows_overlaps.then(String::new));
+            table.push(texts);
+        }
+        table
+    }
+
+    /// A row for each value of a search.
+    fn texts_by_value(&self, comparison: &Comparison) -> Vec<Vec<String>> {
+        let columns = self.table(comparison);
+        let setting = comparison.search.as_ref().map(|search| search.title()).unwrap_or_default();
+        let mut head = vec![format!("{setting} ({})", self.caption(comparison).to_lowercase())];
+        head.extend(columns.iter().map(|column| column.measure.label().to_owned()));
+        head.push("Goals".to_owned());
+        let mut table = vec![head];
+        for (index, (variant, verdict)) in
+            comparison.played_variants().into_iter().zip(self.verdicts(comparison)).enumerate()
+        {
+            let cells = columns.iter().map(|column| cell_text(&column.cells[index]));
+            table.push([variant.name].into_iter().chain(cells).chain([verdict.describe()]).collect());
+        }
+        table
     }
 }
 
-fn figure(run: &Rc<RunResult>, measure: Measure, hides_pause: bool, pricing: Pricing) -> Figure {
-    let value = run.figure(measure);
-    let is_none = value == 0 || hides_pause;
-    let wait = run.figure(Measure::FinalWait);
-    let is_lower_bound = wait > USUAL_WAIT_MICROS && (measure == Measure::HighestLatency || wait >= value);
-    // A pause that lasts until the end is as old as the record that waits for it.
-    let is_unfinished = wait > USUAL_WAIT_MICROS && wait.abs_diff(value) < USUAL_WRITE_MICROS;
-    let text = match measure {
-        Measure::WritePause | Measure::FinalWait if is_none => "none".to_owned(),
-        Measure::WritePause if is_unfinished => format!("≥ {}", text::duration(value)),
-        Measure::Latency | Measure::HighestLatency if is_none => "nothing read".to_owned(),
-        Measure::Latency | Measure::HighestLatency if is_lower_bound => format!("≥ {}", text::duration(value)),
-        Measure::WritePause | Measure::Latency | Measure::HighestLatency | Measure::FinalWait => text::duration(value),
-        Measure::NetworkBytes => text::size(value),
-        Measure::ZoneRate => {
-            let scaled = text::size((value as f64 * pricing.scale) as u64);
-            format!("{scaled}/s, {} a month", pricing.monthly_cost(value as f64))
+fn cell_text(cell: &Option<Cell>) -> String {
+    match cell {
+        Some(Cell { median, range: Some((low, high)), .. }) => {
+            format!("{} ({} to {})", median.text, low.text_before(high), high.text)
         }
-        _ => text::format_number(value as i64),
-    };
-    Figure { text, is_none, run: run.clone() }
-}
-
-impl Comparison {
-    /// What a reader must know to trust the results.
-    pub fn notes(&self) -> Vec<String> {
-        let set_ups: Vec<SetUp> =
-            (0..self.variants.len()).filter_map(|it| Some(self.scenario_of(it).ok()?.set_up)).collect();
-        let by_variant: Vec<Vec<String>> = set_ups.iter().map(SetUp::unusual_timeouts).collect();
-        let mut timeouts: Vec<String> = Vec::new();
-        for timeout in by_variant.iter().flatten() {
-            let letters = LETTERS.iter().zip(&by_variant).filter(|(_, own)| own.contains(timeout));
-            let letters: Vec<&str> = letters.map(|(letter, _)| *letter).collect();
-            let is_common = letters.len() == by_variant.len();
-            let text = if is_common { timeout.clone() } else { format!("{timeout} in {}", letters.join(" and ")) };
-            if !timeouts.contains(&text) {
-                timeouts.push(text);
-            }
-        }
-        let mut notes = vec![timeouts_note(&timeouts)];
-        notes.extend(self.scenario.set_up.mirror_maker_note());
-        if set_ups.iter().flat_map(SetUp::producers).any(|spec| spec.compression != shore_sim::Codec::None) {
-            notes.push("The records are generated, so your own will compress differently.".to_owned());
-        }
-        if self.scenario.steps.iter().any(|step| fails_broker(&step.action())) {
-            notes.push("Kafka can need a few seconds longer to replace a leader.".to_owned());
-        }
-        if self.scenario.has_failover() {
-            notes.extend(FAILOVER_NOTES.map(str::to_owned));
-        }
-        if self.scenario.first_outage().is_some() && self.scenario.set_up.racks().len() > 1 {
-            notes.push("The traffic between zones is that before the first failure.".to_owned());
-        }
-        notes.push(LEFT_OUT.to_owned());
-        notes
+        Some(Cell { median, .. }) => median.text.clone(),
+        None => "no run".to_owned(),
     }
 }
 
-impl Scenario {
-    /// When the first broker, zone or cluster fails.
-    pub(super) fn first_outage(&self) -> Option<Duration> {
-        let outages = self.steps.iter().filter(|step| fails_broker(&step.action()) || fails_over(&step.action()));
-        outages.map(|step| step.at).min()
+impl Row {
+    /// The head of the column with [`Self::describe_overlaps`].
+    pub const OVERLAPS: &str = "No difference shown";
+
+    /// The variants whose ranges overlap, such as "A and B" or "all". Empty if all differ, or if all have nothing.
+    pub fn describe_overlaps(&self) -> String {
+        let cells: Vec<(&str, &Cell)> =
+            LETTERS.into_iter().zip(&self.cells).filter_map(|(letter, cell)| Some((letter, cell.as_ref()?))).collect();
+        let overlap =
+            |one: &Cell, other: &Cell| !one.is_below(other, self.measure) && !other.is_below(one, self.measure);
+        // Each set of variants is a bit mask. Supersets come first, so that only the largest sets are listed.
+        let members =
+            |set: usize| cells.iter().enumerate().filter(move |(index, _)| set >> index & 1 == 1).map(|(_, it)| it);
+        let mut sets: Vec<usize> = Vec::new();
+        for set in (0..1_usize << cells.len()).rev().filter(|set| set.count_ones() > 1) {
+            let is_alike = members(set).all(|(_, one)| members(set).all(|(_, other)| overlap(one, other)));
+            if is_alike && !sets.iter().any(|known| known & set == set) {
+                sets.push(set);
+            }
+        }
+        let describe = |set: &usize| match members(*set).map(|(letter, _)| *letter).collect::<Vec<_>>()[..] {
+            [_, _, ..] if set.count_ones() as usize == self.cells.len() && self.cells.len() > 2 => "all".to_owned(),
+            [ref first @ .., last] => format!("{} and {last}", first.join(", ")),
+            [] => String::new(),
+        };
+        let is_empty = cells.iter().all(|(_, cell)| cell.is_none);
+        sets.iter().rev().filter(|_| !is_empty).map(describe).collect::<Vec<_>>().join("; ")
     }
 }
 
-fn fails_broker(action: &Action) -> bool {
-    matches!(action, Action::Node(_, NodeAction::Kill | NodeAction::LosePower))
-        || matches!(action, Action::Link(LinkAction::Isolate { .. }))
-        || matches!(action, Action::Zone(ZoneAction::Kill { .. } | ZoneAction::Isolate { .. }))
+impl Entry {
+    /// Its text as the start of a range, without the unit if the end has the same.
+    pub fn text_before(&self, end: &Self) -> &str {
+        let unit = end.text.rfind(' ').map_or("", |space| &end.text[space..]);
+        self.text.strip_suffix(unit).filter(|_| unit.ends_with(char::is_alphabetic)).unwrap_or(&self.text)
+    }
 }
 
-fn fails_over(action: &Action) -> bool {
-    matches!(action, Action::Cluster(ClusterAction::FailOver { .. }))
+impl Cell {
+    /// Whether all its runs are below those of another cell. A lower bound can be below nothing.
+    fn is_below(&self, other: &Self, measure: Measure) -> bool {
+        let highest = self.range.as_ref().map_or(&self.median, |(_, highest)| highest);
+        let lowest = other.range.as_ref().map_or(&other.median, |(lowest, _)| lowest);
+        let [high, low] = [highest, lowest].map(|entry| entry.run.figure(measure));
+        highest.text != lowest.text && high.value < low.value && !high.is_lower_bound
+    }
 }
 
-/// The sentence that lists the results of [`SetUp::unusual_timeouts`].
-pub(crate) fn timeouts_note(timeouts: &[String]) -> String {
-    format!("Timeouts that are not Kafka's defaults: {}.", timeouts.join(", "))
-}
+impl Verdict {
+    pub fn is_met(&self) -> bool {
+        self.passed == self.planned
+    }
 
-impl SetUp {
-    /// Each timeout that differs from Apache Kafka's default, as `name=value`.
-    pub(crate) fn unusual_timeouts(&self) -> Vec<String> {
-        let mut found = Vec::new();
-        for cluster in self.clusters() {
-            let producers = cluster.producers().cloned().map(ClientSpec::from);
-            for client in producers.chain(cluster.consumers().map(ClientSpec::from)) {
-                for config in client.configs().filter(|config| config.is_stated && config.name.ends_with(".ms")) {
-                    let text = format!("{}={}", config.name, config.value);
-                    if !found.contains(&text) {
-                        found.push(text);
-                    }
-                }
-            }
+    pub fn describe(&self) -> String {
+        match self.finished - self.passed {
+            0 if self.is_met() => "met in every run".to_owned(),
+            0 => format!("met in {} so far", text::count(self.passed, "run")),
+            missed => format!("missed in {missed} of {}", text::count(self.finished, "run")),
         }
-        let mut configs = default_configs(self.brokers as usize);
-        if let Some(Action::Security(SecurityAction::ConfigureNodes { config })) = self.actions.first() {
-            configs.extend(config.clone());
-        }
-        configs.extend(self.dynamic_configs().map(|(_, name, value)| (name.clone(), value.clone())));
-        for (name, value) in configs {
-            let is_timeout = (name.ends_with(".ms") || name.ends_with(".seconds")) && !TAB_RETENTION.contains(&&*name);
-            if is_timeout && broker_config_default(&name) != Some(&value) {
-                found.push(format!("{name}={value}"));
-            }
-        }
-        found
     }
 }

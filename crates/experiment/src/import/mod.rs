@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use shore_base::Collect;
 use shore_broker::{is_valid_topic_config, topic_config_default, used_topic_configs};
-use shore_sim::{Action, AdminAction, ConsumerSpec, GroupAction, ProducerSpec, Rate, Replicas, SecurityAction};
+use shore_sim::{Action, AdminAction, ConsumerSpec, ProducerSpec, Rate, Replicas, SecurityAction};
 use shore_view::text;
 
 use self::parse::{Described, Topic};
@@ -221,15 +221,20 @@ impl Import {
     }
 
     fn add_clients(&mut self, described: &Described) {
+        // The number in a client's name chooses its zone. The numbers continue, so that small groups are spread too.
+        let mut numbers = 1..;
         for (name, group) in &described.groups {
             let topics: Vec<String> = group.topics.keys().cloned().collect();
-            let members = group.members.len() as u32;
+            let members = group.members.len();
             self.groups.push([name.clone(), members.to_string(), topics.join(", ")]);
-            let settings = Box::new(ConsumerSpec { topics, ..ConsumerSpec::new("", name, "") });
-            self.set_up.actions.push(Action::Group(GroupAction::Set { members, settings }));
+            let settings = ConsumerSpec { topics, ..ConsumerSpec::new("", name, "") };
+            for number in numbers.by_ref().take(members) {
+                self.set_up.actions.push(Action::add(settings.for_member(&format!("{name}-{number}"))));
+            }
         }
-        for topic in described.topics.keys() {
-            let spec = ProducerSpec { rate: RATE, keys: KEYS, ..ProducerSpec::new(format!("{topic}-producer"), topic) };
+        for (number, topic) in (1..).zip(described.topics.keys()) {
+            let name = format!("{topic}-producer-{number}");
+            let spec = ProducerSpec { rate: RATE, keys: KEYS, ..ProducerSpec::new(name, topic) };
             self.set_up.actions.push(Action::add(spec));
         }
         let load =

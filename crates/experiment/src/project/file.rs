@@ -11,10 +11,11 @@ use shore_wire::checksum::crc32c;
 
 use super::Journal;
 use crate::ExperimentError;
+use crate::compare::Comparison;
 
 /// The end of the file's name.
 pub const EXTENSION: &str = ".shore";
-const HEADER: &[u8] = b"kafka-shore project\n";
+pub(crate) const HEADER: &str = "kafka-shore project\n";
 const FORMAT: u8 = 1;
 const DAMAGED: &str = "This project is damaged or incomplete. Save it again where it came from.";
 
@@ -42,7 +43,7 @@ impl ProjectFile {
     pub fn encode(&self) -> Vec<u8> {
         let files = self.files.iter().map(|(path, bytes)| (path.as_str(), &bytes[..])).collect();
         let stored: Stored = (&self.name, self.cluster_id.map(|id| id.0), files, self.editor.clone());
-        let mut bytes = [HEADER, &[FORMAT], &[0; 4]].concat();
+        let mut bytes = [HEADER.as_bytes(), &[FORMAT], &[0; 4]].concat();
         let contents = bytes.len();
         postcard::to_extend(&stored, &mut bytes).expect("plain data can always be encoded");
         let checksum = crc32c(&bytes[contents..]).to_be_bytes();
@@ -52,11 +53,14 @@ impl ProjectFile {
 
     /// Also opens the file of a single run, which earlier versions have saved.
     pub fn decode(bytes: &Bytes) -> Result<Self, ExperimentError> {
-        let Some(rest) = bytes.strip_prefix(HEADER) else {
+        let Some(rest) = bytes.strip_prefix(HEADER.as_bytes()) else {
             if bytes.get(257..262) == Some(b"ustar") {
                 return Err(
                     "This is an export for shore serve --data. To keep a project, choose Save as a file.".into()
                 );
+            }
+            if Comparison::is_in(&String::from_utf8_lossy(bytes)) {
+                return Err("This is a comparison. Open it in Compare, with the menu of the comparisons.".into());
             }
             let recording = Recording::decode(bytes).map_err(|_| {
                 format!("This is not a project of kafka-shore. Choose a file whose name ends with {EXTENSION}.")

@@ -1,4 +1,4 @@
-//! A project: a cluster with its runs, its comparison and its files from the editor.
+//! A project: a cluster with its runs, its comparisons and its files from the editor.
 //!
 //! Each project has a store of its own. Beside the directories of the nodes, that store has [`DIRECTORY`], which the
 //! [`Journal`] writes. A [`ProjectFile`] is a copy of the whole store.
@@ -6,6 +6,7 @@
 mod file;
 mod journal;
 
+pub(crate) use self::file::HEADER;
 pub use self::file::{EXTENSION, ProjectFile};
 pub use self::journal::{Journal, Obstacle, RunOutcome, RunSummary};
 

@@ -32,6 +32,8 @@ pub struct Report {
     pub set_up: Vec<(String, String)>,
     /// Each with its time.
     pub steps: Vec<(String, String)>,
+    /// The sentences above the table.
+    pub summary: Vec<String>,
     /// The first row has the heads of the columns.
     pub table: Vec<Vec<String>>,
     pub plots: Vec<Plot>,
@@ -66,6 +68,7 @@ impl Report {
             title: title.to_owned(),
             set_up: run.set_up.describe(),
             steps: run.describe_steps(),
+            summary: Vec::new(),
             table,
             plots: charts.charts.iter().map(plot).collect(),
             notes,
@@ -81,6 +84,9 @@ impl Report {
                 let _ = writeln!(text, "- {} {}", markdown_code(name), escape_markdown(about));
             }
             text.extend(rows.is_empty().then_some("- None\n"));
+        }
+        for sentence in &self.summary {
+            let _ = write!(text, "\n{}\n", escape_markdown(sentence));
         }
         text.push('\n');
         for (index, row) in self.table.iter().enumerate() {
@@ -103,13 +109,16 @@ impl Report {
         picture.add_text(MARGIN, "title", &self.title);
         picture.y += LINE_HEIGHT + 12;
         picture.add_scenario(&self.set_up, &self.steps);
+        for sentence in &self.summary {
+            picture.add_paragraph("", sentence);
+            picture.y += LINE_HEIGHT / 2;
+        }
         picture.add_table(self.table.clone());
         for pair in self.plots.chunks(2) {
             picture.add_plots(pair);
         }
-        for line in self.notes.iter().flat_map(|note| wrap(note, WIDTH - 2 * MARGIN)) {
-            picture.add_text(MARGIN, "remark", &line);
-            picture.y += LINE_HEIGHT;
+        for note in &self.notes {
+            picture.add_paragraph("remark", note);
         }
         let Picture { body, y: height } = picture;
         format!(
@@ -128,6 +137,13 @@ struct Picture {
 impl Picture {
     fn add_text(&mut self, x: usize, class: &str, text: &str) {
         let _ = write!(self.body, r#"<text class="{class}" x="{x}" y="{}">{}</text>"#, self.y, escape(text));
+    }
+
+    fn add_paragraph(&mut self, class: &str, text: &str) {
+        for line in wrap(text, WIDTH - 2 * MARGIN) {
+            self.add_text(MARGIN, class, &line);
+            self.y += LINE_HEIGHT;
+        }
     }
 
     /// The two lists stand side by side if their lines are short.
@@ -169,11 +185,13 @@ impl Picture {
         let head_width = width * 8 / 10;
         let heads = &mut table[0][1..];
         let breaks_word = |head: &String| head.split(' ').any(|word| wrap(word, head_width).len() > 1);
-        if heads.iter().any(|head| breaks_word(head) || wrap(head, head_width).len() > 2) {
+        let is_too_long =
+            |head: &String| head.contains(": ") && (breaks_word(head) || wrap(head, head_width).len() > 2);
+        if heads.iter().any(is_too_long) {
             // A variant's head begins with its letter, which is enough for the column if a list explains it.
             let mut variants = Vec::new();
             for head in heads {
-                let (letter, settings) = head.split_once(": ").unwrap_or((head, ""));
+                let Some((letter, settings)) = head.split_once(": ") else { continue };
                 variants.push((letter.to_owned(), settings.to_owned()));
                 head.truncate(letter.len());
             }
@@ -190,7 +208,10 @@ impl Picture {
                     (0, _) => head_width,
                     _ => width,
                 };
-                for line in wrap(cell, room) {
+                // A range that does not fit beside its median goes below it.
+                let range_start = cell.find(" (").filter(|_| wrap(cell, room).len() > 1).unwrap_or(cell.len());
+                let parts = <[&str; 2]>::from(cell.split_at(range_start)).into_iter().filter(|part| !part.is_empty());
+                for line in parts.flat_map(|part| wrap(part.trim_start(), room)) {
                     self.add_text(x, if index == 0 { "heading" } else { "" }, &line);
                     bottom = bottom.max(self.y);
                     self.y += LINE_HEIGHT;

@@ -25,6 +25,10 @@ pub struct Plot {
     pub seconds_per_point: u64,
     pub marks: Vec<(Duration, String)>,
     pub lines: Vec<Line>,
+    /// If not empty, the points are not times, and these are their labels. Each then counts as one second.
+    pub categories: Vec<String>,
+    /// The value of a goal, which is drawn as a horizontal line.
+    pub limit: Option<f32>,
 }
 
 /// One line of a plot.
@@ -68,6 +72,8 @@ impl Plot {
             seconds_per_point: charts.seconds_per_point,
             marks: Vec::new(),
             lines: chart.series.iter().enumerate().map(line).collect(),
+            categories: Vec::new(),
+            limit: None,
         }
     }
 
@@ -88,7 +94,7 @@ impl Plot {
             let bands = line.band.iter().flatten().flat_map(|(low, high)| [*low, *high]);
             line.points.iter().flatten().copied().chain(bands).collect::<Vec<_>>()
         };
-        let values: Vec<f32> = self.lines.iter().flat_map(of_line).collect();
+        let values: Vec<f32> = self.lines.iter().flat_map(of_line).chain(self.limit).collect();
         let highest = values.iter().copied().fold(1.0, f32::max);
         let is_logarithmic = self.unit == ChartUnit::Millis;
         let mut ticks = Vec::new();
@@ -158,9 +164,13 @@ impl Plot {
             let _ = write!(svg, r#"<path class="rule" d="M{left} {y:.1}H{right}"/>"#);
             add_text(&mut svg, "tick", (left - 7.0, y + 4.0), "end", &self.format(tick));
         }
-        for second in frame.time_ticks() {
-            let label = clock(Duration::from_secs(second));
-            add_text(&mut svg, "tick", (frame.x(second as f32), height - 4.0), "middle", &label);
+        for (second, label) in self.horizontal_ticks(&frame) {
+            add_text(&mut svg, "tick", (frame.x(second), height - 4.0), "middle", &label);
+        }
+        if let Some(y) = self.limit.map(|limit| frame.y(limit)) {
+            let _ = write!(svg, r#"<path class="step" d="M{left} {y:.1}H{right}"/>"#);
+            let label_y = if y < top + LABEL_HEIGHT { y + 13.0 } else { y - 4.0 };
+            add_text(&mut svg, "step-label", (right, label_y), "end", "Goal");
         }
         // The labels take turns in two rows, so each has room up to the next but one.
         for (index, (x, label)) in marks.iter().enumerate() {
@@ -175,6 +185,16 @@ impl Plot {
         self.add_lines(&mut svg, &frame);
         self.add_labels(&mut svg, &frame);
         svg
+    }
+
+    fn horizontal_ticks(&self, frame: &Frame) -> Vec<(f32, String)> {
+        let Some(longest) = self.categories.iter().map(String::len).max() else {
+            return frame.time_ticks().map(|second| (second as f32, clock(Duration::from_secs(second)))).collect();
+        };
+        let needed = (longest + 1) as f32 * CHARACTER_WIDTH * self.categories.len() as f32;
+        let step = (needed / (frame.right - frame.left).max(1.0)).ceil() as usize;
+        let labels = self.categories.iter().enumerate().step_by(step);
+        labels.map(|(point, label)| (self.second_of(point), label.clone())).collect()
     }
 
     fn add_lines(&self, svg: &mut String, frame: &Frame) {
@@ -218,7 +238,7 @@ impl Plot {
     /// Puts each label on its line, where that is furthest from the other lines and no other label is.
     fn add_labels(&self, svg: &mut String, frame: &Frame) {
         let mut taken: Vec<(f32, f32, f32)> = Vec::new();
-        for line in &self.lines {
+        for line in self.lines.iter().filter(|line| !line.label.is_empty()) {
             let label = text::shorten(&line.label, 24);
             let half_width = (label.chars().count() as f32 * (CHARACTER_WIDTH + 0.6) + 11.0) / 2.0;
             let mut best = None;

@@ -18,18 +18,23 @@ mod step;
 use std::fmt::{self, Write};
 
 use shore_base::Duration;
-use shore_sim::{Action, ClusterAction, Value, parse_script};
+use shore_sim::settings::Unit;
+use shore_sim::{Action, AdminAction, ClusterAction, NodeAction, Value, parse_script};
+use shore_view::text;
 
 pub use self::cluster_settings::ClusterSettings;
 pub use self::run_log::RunLog;
+pub(crate) use self::set_up::consumers_of;
 pub use self::set_up::{DISK_BYTES, SetUp, node_configs};
-pub use self::step::{FaultedLeaders, Step, suggestions};
+pub(crate) use self::step::FaultedLeaders;
+pub use self::step::{Step, suggestions};
 use crate::{ExperimentError, MAX_BROKERS};
 
 /// The groups form before the producers start. Otherwise the first rebalance would cause the highest lag.
 pub const PRODUCERS_START: Duration = Duration::from_secs(10);
 /// When the first fault of a run happens in its scenario, unless it has MirrorMaker.
 const FIRST_STEP: Duration = Duration::from_secs(20);
+const MIN_STEADY: Duration = Duration::from_secs(5);
 const DEFAULT_END: Duration = Duration::from_secs(90);
 /// The time that a scenario from a run gives the cluster after the last step. A session times out after 45 s.
 const RECOVERY_TIME: Duration = Duration::from_secs(60);
@@ -38,6 +43,8 @@ const RECOVERY_TIME: Duration = Duration::from_secs(60);
 #[derive(Clone, Debug, PartialEq)]
 pub struct Scenario {
     pub set_up: SetUp,
+    /// The data that each broker holds when the producers start.
+    pub stored_bytes: u64,
     /// Sorted by time.
     pub steps: Vec<Step>,
     pub end: Duration,
@@ -45,7 +52,7 @@ pub struct Scenario {
 
 impl Default for Scenario {
     fn default() -> Self {
-        Self { set_up: SetUp::default(), steps: Vec::new(), end: DEFAULT_END }
+        Self { set_up: SetUp::default(), stored_bytes: 0, steps: Vec::new(), end: DEFAULT_END }
     }
 }
 
@@ -59,7 +66,8 @@ impl Scenario {
         let end = comments(text, "End").next().map_or(Ok(DEFAULT_END), Duration::parse).map_err(String::from)?;
         let set_up = SetUp::of_actions(brokers, script.into_iter().map(|line| line.addressed).collect())?;
         let set_up = SetUp { has_one_controller: text.contains(shore_view::capture::share::ONE_CONTROLLER), ..set_up };
-        let mut scenario = Self { set_up, steps: Vec::new(), end };
+        let stored_bytes = comments(text, "Stored").next().map_or(Ok(0), parse_size)?;
+        let mut scenario = Self { set_up, stored_bytes, steps: Vec::new(), end };
         for line in comments(text, "Step") {
             let (at, action) = line.split_once(' ').unwrap_or((line, ""));
             scenario.insert(Step::new(Duration::parse(at).map_err(String::from)?, action)?);
@@ -97,7 +105,48 @@ impl Scenario {
         self.end = self.end.max(Duration::from_secs(seconds.next_multiple_of(10)));
     }
 
-    /// Refuses a deployment that the end would cut short. Only a run shows how long a rolling restart takes.
+    /// The end of the period with the usual load, in whole seconds. Projections use that period, because over a month an
+    /// outage would look like a saving, and a burst like the rule. If the steps begin at once, it ends with the first fault.
+    pub(crate) fn steady_until(&self) -> Duration {
+        let is_disturbance =
+            |step: &&Step| step.at >= PRODUCERS_START + MIN_STEADY || step.fails_broker() || step.fails_over();
+        let until = self.steps.iter().find(is_disturbance).map_or(self.end, |step| step.at);
+        Duration::from_secs(until.as_secs()).max(PRODUCERS_START + Duration::from_secs(1))
+    }
+
+    /// From the start of the producers to the end.
+    pub fn measured_seconds(&self) -> u64 {
+        self.end.saturating_sub(PRODUCERS_START).as_secs()
+    }
+
+    /// Whether the scenario is about the data on the disks.
+    pub(crate) fn moves_data(&self) -> bool {
+        let moves_data = |step: &Step| {
+            matches!(
+                step.action(),
+                Action::Node(_, NodeAction::ReplaceDisk)
+                    | Action::Cluster(ClusterAction::AddBroker { .. })
+                    | Action::Admin(AdminAction::Reassign { .. } | AdminAction::SpreadPartitions)
+            )
+        };
+        self.stored_bytes > 0 || self.steps.iter().any(moves_data)
+    }
+
+    pub(crate) fn check_times(&self, max_end: Duration) -> Result<(), String> {
+        if self.end <= PRODUCERS_START || self.end > max_end || self.end.subsec_nanos() > 0 {
+            let [min, max] = [PRODUCERS_START, max_end].map(clock);
+            return Err(format!("the end must be a whole second after {min}, and at most {max}"));
+        }
+        match self.steps.iter().find(|step| !(PRODUCERS_START..self.end).contains(&step.at)) {
+            Some(step) => Err(format!(
+                "the step at {} is not between the start of the producers and the end; change its time",
+                clock(step.at)
+            )),
+            None => Ok(()),
+        }
+    }
+
+    /// Refuses a deployment or a burst that the end would cut short. Only a run shows how long a rolling restart takes.
     pub(crate) fn check_deployments(&self) -> Result<(), String> {
         let deployments = self.steps.iter().filter(|step| matches!(step.action(), Action::Group(_)));
         match deployments.map(|step| (step.at, step.end(&self.set_up))).find(|(_, end)| *end > self.end) {
@@ -125,7 +174,16 @@ impl Scenario {
 
     /// Whether a step moves the clients to the other cluster.
     pub fn has_failover(&self) -> bool {
-        self.steps.iter().any(|step| matches!(step.action(), Action::Cluster(ClusterAction::FailOver { .. })))
+        self.steps.iter().any(Step::fails_over)
+    }
+
+    /// The time and the description of the start.
+    pub fn describe_start(&self) -> (String, String) {
+        let mut about = "The producers start".to_owned();
+        if self.stored_bytes > 0 {
+            about += &format!(", and each broker holds {}", text::size(self.stored_bytes));
+        }
+        (clock(PRODUCERS_START), about)
     }
 
     /// The time and the description of each step.
@@ -137,6 +195,9 @@ impl Scenario {
 impl fmt::Display for Scenario {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "# Brokers: {}", self.set_up.brokers)?;
+        if self.stored_bytes > 0 {
+            writeln!(f, "# Stored: {}", self.stored_bytes)?;
+        }
         for step in &self.steps {
             writeln!(f, "# Step: {} {}", step.at.text(), step.text())?;
         }
@@ -148,6 +209,12 @@ impl fmt::Display for Scenario {
 /// The values of the lines such as `# End: 90s`.
 pub(crate) fn comments<'a>(text: &'a str, name: &'a str) -> impl Iterator<Item = &'a str> {
     text.lines().filter_map(move |line| Some(line.strip_prefix("# ")?.strip_prefix(name)?.strip_prefix(':')?.trim()))
+}
+
+/// Reads a number of bytes, or a size such as `200 MB`.
+pub fn parse_size(text: &str) -> Result<u64, ExperimentError> {
+    let bytes = Unit::Bytes.convert(text).ok().and_then(|bytes| bytes.parse().ok()).filter(|bytes| *bytes < 1 << 48);
+    bytes.ok_or_else(|| format!("\"{text}\" is not a size such as 200 MB").into())
 }
 
 /// A time such as `0:20` or `1:05.5`.

@@ -150,7 +150,8 @@ fn role_of(action: &Action, world: &World) -> Role {
         }
         Action::Cluster(action) if action.is_fault_or_repair() => Role::Fault,
         Action::Zone(action) if action.is_fault_or_repair() => Role::Fault,
-        Action::Client(_, ClientAction::SetRate { .. } | ClientAction::SetPace { .. }) => Role::Load,
+        Action::Client(_, ClientAction::SetRate { .. } | ClientAction::SetPace { .. })
+        | Action::Group(GroupAction::ScaleLoad { .. }) => Role::Load,
         Action::Client(_, ClientAction::Vanish | ClientAction::Pause)
         | Action::Group(GroupAction::Restart { .. })
         | Action::Node(..)

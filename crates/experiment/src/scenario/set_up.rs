@@ -9,8 +9,8 @@ use shore_history::reload::set_rack;
 use shore_sim::layout::{Layout, base_config, on_localhost};
 use shore_sim::{
     Action, AddressedAction, AdminAction, ClientAction, ClientSpec, ClusterAction, ConnectAction, ConsumerSpec,
-    GroupAction, GroupProtocol, LinkAction, NodeAction, ProducerSpec, ScriptLine, SecurityAction, Side, Value, World,
-    format_script,
+    GroupAction, GroupProtocol, LinkAction, LinkEnd, NodeAction, ProducerSpec, ScriptLine, SecurityAction, Side, Value,
+    World, ZoneAction, format_script,
 };
 use shore_view::capture::{Observer, share};
 use shore_view::text;
@@ -277,10 +277,13 @@ impl SetUp {
         let second = self.second_cluster();
         let mut rows = vec![(second.map_or("Cluster", |(first, ..)| first).to_owned(), self.describe_cluster())];
         rows.extend(second.map(|(_, name, brokers)| (name.to_owned(), self.describe_second_cluster(brokers))));
-        for (name, partitions, replicas) in self.topics() {
+        for ((name, partitions, replicas), (_, config)) in self.topics().zip(self.topic_configs()) {
             let mut about = format!("{}, {}", text::count(partitions, "partition"), text::count(replicas, "replica"));
-            if let Some(count) = self.topic_config(name, "min.insync.replicas") {
+            if let Some(count) = config.get("min.insync.replicas") {
                 about += &format!(", min.insync {count}");
+            }
+            if let Some(millis @ 0..) = config.get("retention.ms").and_then(|millis| millis.parse().ok()) {
+                about += &format!(", kept for {}", text::time_span(millis));
             }
             rows.push((name.to_owned(), about));
         }
@@ -288,10 +291,11 @@ impl SetUp {
         for spec in self.producers() {
             let mut about = format!("{} records/s", format_rate(spec.rate));
             about.extend(spec.size.map(|size| format!(" of {}", text::size(size.into()))));
-            let is_topic_obvious = has_one_topic || spec.name.strip_suffix("-producer") == Some(&spec.topic);
+            let is_topic_obvious = has_one_topic || spec.name.starts_with(&format!("{}-producer", spec.topic));
             about.extend((!is_topic_obvious).then(|| format!(" to {}", spec.topic)));
             about.extend(spec.hot_key.as_ref().map(|hot| format!(", {} % with one key", hot.percent)));
             about += &format!(", acks={}", spec.acks);
+            about.extend(self.zone_of(&spec.name).map(|zone| format!(", in zone {zone}")));
             rows.push((spec.name.clone(), about));
         }
         for (spec, names) in self.groups() {
@@ -299,6 +303,8 @@ impl SetUp {
             about.extend((!has_one_topic).then(|| format!(" on {}", spec.topics.join(", "))));
             let millis = spec.millis_per_record();
             about.extend((millis > 0.0).then(|| format!(", {millis} ms per record")));
+            let takeover = text::time_span(spec.takeover.as_millis() as i64);
+            about.extend((!spec.takeover.is_zero()).then(|| format!(", {takeover} to take over a partition")));
             about.extend((spec.protocol != GroupProtocol::Classic).then(|| format!(", {} protocol", spec.protocol)));
             rows.push((spec.group, about));
         }
@@ -369,6 +375,31 @@ impl SetUp {
         racks
     }
 
+    /// The racks, and the zones without brokers.
+    pub(crate) fn zones(&self) -> Vec<&str> {
+        let mut zones = self.racks();
+        for (_, zone) in self.chosen_zones() {
+            if !zones.contains(&zone) {
+                zones.push(zone);
+            }
+        }
+        zones
+    }
+
+    fn zone_of(&self, client: &str) -> Option<&str> {
+        let chosen = self.chosen_zones().find(|(end, _)| matches!(end, LinkEnd::Client(name) if name == client));
+        let racks = self.racks();
+        let default = (racks.len() > 1).then(|| racks[shore_sim::zone_turn(client) % racks.len()]);
+        chosen.map(|(_, zone)| zone).or(default)
+    }
+
+    fn chosen_zones(&self) -> impl Iterator<Item = (&LinkEnd, &str)> {
+        self.actions.iter().filter_map(|action| match action {
+            Action::Zone(ZoneAction::Set { of, zone }) => Some((of, zone.as_deref()?)),
+            _ => None,
+        })
+    }
+
     /// The value of a broker config, or its default.
     pub(crate) fn broker_config(&self, name: &str) -> Option<&str> {
         let own = match self.actions.first() {
@@ -389,9 +420,10 @@ impl SetUp {
         of_brokers.flat_map(|(broker, config)| config.iter().map(move |(name, value)| (broker, name, value)))
     }
 
-    fn topic_config(&self, topic: &str, key: &str) -> Option<&String> {
-        self.actions.iter().find_map(|action| match action {
-            Action::Admin(AdminAction::CreateTopic { name, config, .. }) if name == topic => config.get(key),
+    /// The name and the configs of each topic.
+    pub(crate) fn topic_configs(&self) -> impl Iterator<Item = (&str, &BTreeMap<String, String>)> {
+        self.actions.iter().filter_map(|action| match action {
+            Action::Admin(AdminAction::CreateTopic { name, config, .. }) => Some((name.as_str(), config)),
             _ => None,
         })
     }

@@ -94,9 +94,23 @@ impl Step {
                 let members = set_up.consumers().filter(|member| member.group == group).count();
                 downtime.saturating_add(pause).saturating_mul(members as u32).saturating_sub(pause)
             }
+            Action::Group(GroupAction::ScaleLoad { duration, .. }) => duration,
             _ => Duration::ZERO,
         };
         self.at.saturating_add(length)
+    }
+
+    pub(crate) fn fails_broker(&self) -> bool {
+        matches!(
+            self.action(),
+            Action::Node(_, NodeAction::Kill | NodeAction::LosePower | NodeAction::ReplaceDisk)
+                | Action::Link(LinkAction::Isolate { .. })
+                | Action::Zone(ZoneAction::Kill { .. } | ZoneAction::Isolate { .. })
+        )
+    }
+
+    pub(crate) fn fails_over(&self) -> bool {
+        matches!(self.action(), Action::Cluster(ClusterAction::FailOver { .. }))
     }
 
     /// A short sentence such as "Isolate broker 2". A rare action appears as it is written.
@@ -132,7 +146,7 @@ fn describe_node_action(action: &NodeAction, node: &str) -> Option<String> {
         NodeAction::FillDisk => format!("Fill the disk of {node}"),
         NodeAction::FailDisk => format!("Fail the disk of {node}"),
         NodeAction::HealDisk => format!("Heal the disk of {node}"),
-        NodeAction::ReplaceDisk => format!("Replace the disk of {node}"),
+        NodeAction::ReplaceDisk => format!("Kill {node} and replace its disk"),
         _ => return None,
     })
 }
@@ -172,6 +186,15 @@ fn describe_other_action(action: &Action) -> Option<String> {
         Action::Group(GroupAction::Restart { group, downtime, .. }) => {
             format!("Restart the members of {group} in turn, each down for {}", span(*downtime))
         }
+        Action::Group(GroupAction::ScaleLoad { factor, duration }) => {
+            format!("{} times the load for {}", factor.text(), span(*duration))
+        }
+        Action::Cluster(ClusterAction::AddBroker { rack: None }) => "Add a broker".to_owned(),
+        Action::Cluster(ClusterAction::AddBroker { rack: Some(zone) }) => format!("Add a broker in zone {zone}"),
+        Action::Admin(AdminAction::SpreadPartitions) => "Spread the replicas over all brokers".to_owned(),
+        Action::Admin(AdminAction::Reassign { topic, partition, replicas }) => {
+            format!("Move {topic}-{partition} to the brokers {}", text::list(replicas))
+        }
         Action::RollingRestart(RestartAction::All { downtime }) => {
             format!("Restart the brokers in turn, each down for {}", span(downtime.unwrap_or_default()))
         }
@@ -198,7 +221,7 @@ fn span(time: Duration) -> String {
 
 /// The brokers that faults have hit as leaders, and that no step has repaired yet.
 #[derive(Default)]
-pub struct FaultedLeaders(Vec<(Side, String, i32)>);
+pub(crate) struct FaultedLeaders(Vec<(Side, String, i32)>);
 
 impl FaultedLeaders {
     /// The action of a step that is due in this world.
@@ -248,21 +271,26 @@ pub(super) fn split_partition(name: &str) -> Option<(&str, usize)> {
 pub fn suggestions(set_up: &SetUp) -> Vec<(String, Vec<Step>)> {
     let steps = |lines: Vec<String>| lines.iter().filter_map(|line| Step::new(Duration::ZERO, line).ok()).collect();
     let of_broker = |broker: &str| {
-        let verbs = ["kill-node node", "stop-node node", "start-node node", "isolate of", "reconnect of"];
+        let verbs =
+            ["kill-node node", "stop-node node", "replace-disk node", "start-node node", "isolate of", "reconnect of"];
         let mut lines = verbs.map(|verb| format!("{verb}={broker}")).to_vec();
         lines.extend([format!("slow-disk node={broker} latency=200ms"), format!("heal-disk node={broker}")]);
         lines
     };
-    let mut groups = Vec::new();
+    let mut groups = vec![("All producers".to_owned(), steps(vec!["scale-load factor=5 duration=30s".to_owned()]))];
     for (topic, ..) in set_up.topics() {
         groups.push((format!("The leader of {topic}-0"), steps(of_broker(&format!("leader:{topic}-0")))));
     }
     let mut of_brokers = of_broker("1");
     of_brokers.extend(["rolling-restart downtime=10s", "set-latency latency=20ms"].map(str::to_owned));
+    of_brokers.extend(set_up.racks().is_empty().then(|| "add-broker".to_owned()));
+    of_brokers.push("spread-partitions".to_owned());
     groups.push(("Brokers".to_owned(), steps(of_brokers)));
-    if let Some(zone) = set_up.racks().first() {
+    for zone in set_up.zones() {
         let verbs = ["kill-zone", "start-zone", "isolate-zone", "reconnect-zone"];
-        groups.push(("Zones".to_owned(), steps(verbs.map(|verb| format!("{verb} zone={zone}")).to_vec())));
+        let mut lines = verbs.map(|verb| format!("{verb} zone={zone}")).to_vec();
+        lines.push(format!("add-broker rack={zone}"));
+        groups.push((format!("Zone {zone}"), steps(lines)));
     }
     if let Some((first, ..)) = set_up.second_cluster() {
         let of_link = ["cut-cluster-link", "heal-cluster-link"].map(str::to_owned);

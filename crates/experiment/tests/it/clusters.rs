@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use shore_base::{Duration, Uuid, WallTime};
-use shore_experiment::compare::{self, Comparison, Measure, Results};
+use shore_experiment::compare::{self, Comparison, Limits, Measure, Results};
 use shore_experiment::scenario::{DISK_BYTES, RunLog, Scenario, SetUp, node_configs};
 use shore_history::rebuild::has_same_files;
 use shore_history::reload::Reload;
@@ -339,13 +339,22 @@ fn a_comparison_counts_what_a_failover_loses_and_repeats() {
          set-cluster-link latency=5ms\ncreate-topic name=orders\n{MIRROR}\n{PRODUCER}\n{CONSUMER} commit=after\n"
     );
     let comparison = Comparison::parse(&text).unwrap();
-    comparison.check().unwrap();
-    let [near, far] = [0, 1].map(|variant| compare::run(&comparison, variant, 1, &mut || {}).unwrap());
+    comparison.check(Limits::Tab).unwrap();
+    let [near, far] = [0, 1].map(|variant| compare::run(&comparison, (variant, 1), Limits::Tab, &mut |_| {}).unwrap());
     for measure in [Measure::Lost, Measure::HandledTwice] {
-        assert!(near.figure(measure) + 20 < far.figure(measure), "{measure:?}: {:?} {:?}", near.figures, far.figures);
+        assert!(
+            near.figure(measure).value + 20 < far.figure(measure).value,
+            "{measure:?}: {:?} {:?}",
+            near.figures,
+            far.figures
+        );
     }
-    assert_eq!(near.figure(Measure::WritePause) / 1_000_000, 3);
-    assert!((1_340..1_360).contains(&near.figure(Measure::Sent)), "{:?}", near.figures);
+    assert_eq!(near.figure(Measure::WritePause).value / 1_000_000, 3);
+    // A record that is handled again in the second cluster has no second latency.
+    assert!(near.figure(Measure::HighestLatency).value < 4_000_000, "{:?}", near.figures);
+    let [lost, micros] = [Measure::Lost, Measure::LostTime].map(|measure| far.figure(measure).value);
+    assert_eq!(micros / 20_000, lost - 1, "the producer sends a record every 20 ms");
+    assert!((1_340..1_360).contains(&near.figure(Measure::Sent).value), "{:?}", near.figures);
 }
 
 /// East has three zones, and each cluster a topic `orders`. Only west has `reports`.
@@ -362,20 +371,21 @@ fn comparison_with_steps(steps: &[&str]) -> Comparison {
 fn a_repair_in_the_second_cluster_means_the_broker_that_the_fault_has_hit() {
     let comparison =
         comparison_with_steps(&["20s kill-node node=leader:orders-0", "40s start-node node=leader:orders-0"]);
-    compare::run(&comparison, 0, 1, &mut || {}).unwrap();
+    compare::run(&comparison, (0, 1), Limits::Tab, &mut |_| {}).unwrap();
     assert_eq!(comparison.scenario.steps[1].describe(), "In west: Start the former leader of orders-0");
 }
 
 #[test]
 fn a_step_can_name_a_partition_that_only_the_second_cluster_has() {
-    comparison_with_steps(&["20s kill-node node=leader:reports-0"]).check().unwrap();
-    assert!(comparison_with_steps(&["20s kill-node node=leader:reports-1"]).check().is_err());
+    comparison_with_steps(&["20s kill-node node=leader:reports-0"]).check(Limits::Tab).unwrap();
+    assert!(comparison_with_steps(&["20s kill-node node=leader:reports-1"]).check(Limits::Tab).is_err());
 }
 
 #[test]
 fn an_outage_in_the_second_cluster_does_not_count_in_the_cost() {
-    let notes = comparison_with_steps(&["20s kill-node node=1"]).notes();
-    assert!(notes.iter().any(|note| note.contains("before the first failure")), "{notes:?}");
+    let comparison = Comparison { has_all_rows: true, ..comparison_with_steps(&["12s kill-node node=1"]) };
+    let notes = Results::default().notes(&comparison);
+    assert!(notes.iter().any(|note| note.contains("the load from 0:10 to 0:12")), "{notes:?}");
 }
 
 /// The scenario that "Compare" makes of a run with these actions. A number is a time in seconds.
@@ -419,7 +429,8 @@ fn the_steps_of_a_run_begin_again_when_the_system_gets_a_new_part() {
 #[test]
 fn a_variant_also_changes_a_mirror_maker_that_a_step_starts() {
     let scenario = scenario_of_run(&["add-cluster brokers=1", "2", MIRROR, "cut-cluster-link", MIRROR]);
-    let comparison = Comparison { scenario, variants: vec!["offset.lag.max=7".into()], ..Comparison::default() };
+    let comparison =
+        Comparison { scenario, ..Comparison::parse("# Variant: offset.lag.max=7\nshore-script 1").unwrap() };
     assert!(comparison.scenario_of(0).unwrap().steps[1].text().contains("offset.lag.max=7"));
 }
 
@@ -429,9 +440,10 @@ fn the_failover_of_a_run_waits_for_the_first_translated_offsets() {
         config.sync.group.offsets.enabled=true";
     let scenario = scenario_of_run(&["add-cluster brokers=1", "2", defaults, "1", "fail-over from=east"]);
     assert_eq!(scenario.describe_steps()[0].0, "2:20");
-    let result = compare::run(&Comparison { scenario, ..Comparison::default() }, 0, 1, &mut || {}).unwrap();
+    let result =
+        compare::run(&Comparison { scenario, ..Comparison::default() }, (0, 1), Limits::Tab, &mut |_| {}).unwrap();
     // Without offsets, the group would handle all 6,500 records again, or skip them.
-    assert!((1..5_000).contains(&result.figure(Measure::HandledTwice)), "{:?}", result.figures);
+    assert!((1..5_000).contains(&result.figure(Measure::HandledTwice).value), "{:?}", result.figures);
 }
 
 #[test]
@@ -459,7 +471,7 @@ fn a_report_has_the_link_and_the_settings_of_mirror_maker_without_its_logins() {
     let text = "shore-script 1\nadd-cluster brokers=1\nset-cluster-link latency=80ms bandwidth=5000000\n\
         start-mirror-maker config.clusters=east,west config.east->west.enabled=true config.east->west.topics=orders \
         config.offset.lag.max=7 config.east.sasl.jaas.config=secret config.offset.flush.interval.ms=5";
-    let markdown = Results::default().report(&Comparison::parse(text).unwrap(), "Failover", [0, 1]).to_markdown(None);
+    let markdown = Results::default().report(&Comparison::parse(text).unwrap(), "Failover", &[]).to_markdown(None);
     assert!(markdown.contains("- `west` 1 broker, 80 ms away, over 5.0 MB/s\n"), "{markdown}");
     // The flush interval lacks the prefix of a cluster, so it has no effect.
     assert!(markdown.contains("is set up with east->west.topics=orders, offset.lag.max=7.\n"), "{markdown}");

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use shore_experiment::compare::{Comparison, Measure, Results, completions, run};
+use shore_experiment::compare::{Comparison, Figure, Limits, Measure, Results, RunResult, Variant, completions, run};
 use shore_experiment::report::Report;
 use shore_experiment::scenario::Scenario;
 use shore_experiment::scenario::SetUp;
@@ -19,13 +19,13 @@ fn comparison(comments: &str) -> Comparison {
 }
 
 fn play(comparison: &Comparison) -> Results {
-    comparison.check().unwrap();
-    let play = |(variant, number)| Rc::new(run(comparison, variant, number, &mut || {}).unwrap());
+    comparison.check(Limits::Tab).unwrap();
+    let play = |(variant, number)| Rc::new(run(comparison, (variant, number), Limits::Tab, &mut |_| {}).unwrap());
     Results { runs: comparison.schedule().into_iter().map(play).collect() }
 }
 
 fn medians(results: &Results, measure: Measure) -> Vec<u64> {
-    (0..).map_while(|variant| Some(results.median(variant, measure)?.figure(measure))).collect()
+    (0..).map_while(|variant| Some(results.median(variant, measure)?.figure(measure).value)).collect()
 }
 
 fn play_example(title: &str) -> Results {
@@ -44,6 +44,10 @@ fn a_variant_changes_the_set_up() {
         ("time.per.record.ms=20", "pace=50"),
         ("group.protocol=consumer", "protocol=consumer"),
         ("partition.assignment.strategy=org.apache.kafka.clients.consumer.StickyAssignor", "assignors=sticky"),
+        ("time.per.takeover.ms=2s", "takeover=2s"),
+        ("replication.throttled.rate=5 MB/s", "config.follower.replication.throttled.rate=5000000"),
+        ("leader.replication.throttled.rate=5MB", "config.leader.replication.throttled.replicas=*"),
+        ("stored.bytes=20MB", "# Stored: 20000000"),
         ("brokers=5", "# Brokers: 5"),
         ("retention.ms=1h", "config.retention.ms=3600000"),
         ("buffer.memory=64 MiB, acks=1", "buffer=67108864"),
@@ -56,14 +60,106 @@ fn a_variant_changes_the_set_up() {
     }
 }
 
+/// Results in which run `n` of a variant has its `n`-th value for all figures.
+fn results_with(values: &[&[u64]]) -> Results {
+    let mut runs = Vec::new();
+    for (variant, values) in values.iter().enumerate() {
+        for (number, &value) in (1..).zip(*values) {
+            let mut run = RunResult::default();
+            run.variant = variant;
+            run.number = number;
+            run.figures = vec![Figure { value, ..Figure::default() }; Measure::ALL.len()];
+            runs.push(Rc::new(run));
+        }
+    }
+    Results { runs }
+}
+
 #[test]
-fn another_number_of_partitions_keeps_the_placement() {
-    let set_up = "shore-script 1\ncreate-topic name=t partitions=-1 replication=-1 assignment=3:1,2:3";
-    for (variant, expected) in [("partitions=4", "assignment=3:1,2:3,3:1,1:2\n"), ("partitions=1", "assignment=3:1\n")]
-    {
-        let comparison = Comparison::parse(&format!("# Variant: {variant}\n{set_up}")).unwrap();
-        let text = comparison.scenario_of(0).unwrap().to_string();
-        assert!(text.contains(expected), "{text}");
+fn a_row_names_the_variants_whose_ranges_overlap() {
+    let cases: [(&[&[u64]], &str); 6] = [
+        (&[&[1, 2], &[3, 4]], ""),
+        (&[&[1, 3], &[3, 4]], "A and B"),
+        (&[&[1, 5], &[2, 3], &[3, 9]], "all"),
+        (&[&[1, 3], &[3, 6], &[6, 9]], "A and B; B and C"),
+        (&[&[1, 3], &[2, 4], &[9], &[3]], "A, B and D"),
+        (&[&[0], &[0]], ""),
+    ];
+    for (values, expected) in cases {
+        let comparison = comparison(&"# Variant:\n".repeat(values.len()));
+        assert_eq!(
+            results_with(values).row(&comparison, Measure::HighestLag).describe_overlaps(),
+            expected,
+            "{values:?}"
+        );
+    }
+}
+
+#[test]
+fn a_search_tries_at_most_20_round_values() {
+    for (search, expected) in [
+        ("members from 3 to 6", "3; 4; 5; 6"),
+        ("partitions from 3 to 48", "3; 5; 10; 15; 20; 25; 30; 35; 40; 45; 48"),
+        (
+            "linger.ms from 0 to 1s",
+            "0 ms; 1 ms; 2 ms; 3 ms; 5 ms; 7 ms; 10 ms; 20 ms; 30 ms; 50 ms; 70 ms; 100 ms; 200 ms; 300 ms; 500 ms; 700 ms; 1 s",
+        ),
+        (
+            "replication.throttled.rate, acks=1 from 1MB to 2MB",
+            "1 MB; 1,100 kB; 1,200 kB; 1,300 kB; 1,400 kB; 1,500 kB; 1,600 kB; 1,700 kB; 1,800 kB; 1,900 kB; 2 MB",
+        ),
+    ] {
+        let variants = comparison(&format!("# Search: {search}")).played_variants();
+        assert_eq!(Vec::from_iter(variants.iter().map(|variant| &*variant.name)).join("; "), expected);
+    }
+}
+
+#[test]
+fn a_search_names_the_smallest_value_that_meets_the_goals_in_every_run() {
+    const FOUND: &str = "The smallest value for partitions and members that meets the goals in every run is";
+    let cases: [(&[&[u64]], String); 4] = [
+        (&[&[5, 5, 6], &[1, 5, 2], &[0, 0, 0]], format!("{FOUND} 3.")),
+        (&[&[5, 5, 5], &[1, 1, 1], &[1, 1, 1]], format!("{FOUND} 2. Smaller values were not tried.")),
+        (
+            &[&[9, 9, 9], &[1, 1, 1], &[1, 9, 1]],
+            format!("{FOUND} 3. A larger value is not always enough: the goals fail with 4."),
+        ),
+        (
+            &[&[9, 9, 9], &[9, 9, 9], &[9, 0, 0]],
+            "Of 3 values for partitions and members from 2 to 4, none meets the goals in every run.".into(),
+        ),
+    ];
+    let comparison = comparison("# Search: partitions, members from 2 to 4\n# Goal: lag.max <= 5\n# Runs: 3");
+    for (values, expected) in cases {
+        assert_eq!(results_with(values).conclusion(&comparison), Some(expected));
+        assert_eq!(results_with(&values[1..]).conclusion(&comparison), None, "some runs are missing");
+    }
+}
+
+#[test]
+fn the_seeds_vary_the_phase_of_a_fault() {
+    let steps = "# Variant: session.timeout.ms=6000\n# Runs: 3\n# Step: 12s vanish actor=billing-1\n# End: 25s";
+    let runs = play(&comparison(steps)).runs;
+    let times = Vec::from_iter(runs.iter().map(|run| run.figure(Measure::NotRead).value));
+    assert!(times.iter().max().unwrap() - times.iter().min().unwrap() > 300_000, "{times:?}");
+}
+
+#[test]
+fn rows_appear_only_if_the_scenario_makes_them_matter() {
+    use Measure::{FullestDisk, ProducerDown, ProjectedDisk, Rebalances, Recovery, Unsent};
+    let optional = [ProducerDown, Unsent, Rebalances, Recovery, FullestDisk, ProjectedDisk, Measure::FinalWait];
+    for (comments, expected) in [
+        ("", &[][..]),
+        ("# Step: 11s vanish actor=shop", &[ProducerDown]),
+        ("# Step: 11s stop actor=billing-1", &[Rebalances]),
+        ("# Step: 11s kill-node node=leader:orders-0", &[Unsent, Recovery]),
+        ("# Step: 11s add-broker", &[FullestDisk]),
+        ("# Variant: retention.ms=1h\n# Variant: retention.ms=2h", &[ProjectedDisk]),
+    ] {
+        let comparison = comparison(&format!("# Runs: 1\n# End: 16s\n{comments}"));
+        let mut rows = play(&comparison).measures(&comparison);
+        rows.retain(|row| optional.contains(row));
+        assert_eq!(rows, expected, "{comments}");
     }
 }
 
@@ -71,7 +167,7 @@ fn another_number_of_partitions_keeps_the_placement() {
 fn a_picture_lists_variants_that_are_too_long_for_their_columns() {
     let long = "billing:partition.assignment.strategy=cooperative-sticky, orders:min.insync.replicas=2";
     let variants = format!("# Variant: {long}\n# Variant: acks=1\n# Variant: acks=0\n# Variant:");
-    let picture = Results::default().report(&comparison(&variants), "", [0, 1]).to_svg();
+    let picture = Results::default().report(&comparison(&variants), "", &[]).to_svg();
     assert!(picture.contains(&format!(">{long}<")) && picture.contains(">A<"), "{picture}");
 }
 
@@ -87,12 +183,19 @@ fn a_comparison_that_cannot_run_is_refused() {
         ("# Variant: acks=1\n# Step: 20s isolate of=leader:order-0", "order-0, which is not a partition"),
         ("# Variant: payments:partitions=2", "payments"),
         ("# Variant: replication.factor=4", "brokers"),
-        ("# Variant: acks=all", "the variants A and B are the same"),
+        ("# Variant: acks=all\n# Variant:", "the variants A and B are the same"),
         ("# Variant: acks=1\n# End: 3600s", "at most 30:00"),
         ("# Variant: acks=1\n# Step: 100s kill-node node=1", "the step at 1:40"),
-        ("# Variant: acks=1\n# End: 1000s\n# Step: 20s set-rate actor=shop rate=5000", "Compare can count 1,000,000"),
+        ("# Variant: acks=1\n# End: 1000s\n# Step: 20s set-rate actor=shop rate=5000", "a tab can count 1,000,000"),
+        ("# End: 1000s\n# Step: 20s scale-load factor=200 duration=900s", "a run has 1,800,900 records"),
+        ("# Stored: 400MB", "a tab holds 1.0 GB"),
+        ("# Search: partitions from 1 to 5", "needs a goal"),
+        ("# Goal: lost <= 0\n# Search: partitions from 5 to 1", "from a smaller value"),
+        ("# Goal: lost <= 0\n# Search: brokers from 1 to x", "\"x\" is none"),
+        ("# Goal: lost <= 0\n# Search: partitions from 0 to 4", "with partitions=0, "),
+        ("# Goal: lag.max <= many", "needs a limit"),
     ] {
-        let error = comparison(comments).check().unwrap_err().to_string();
+        let error = comparison(comments).check(Limits::Tab).unwrap_err().to_string();
         assert!(error.contains(expected), "{comments}: {error}");
     }
 }
@@ -100,14 +203,14 @@ fn a_comparison_that_cannot_run_is_refused() {
 #[test]
 fn a_step_that_fails_ends_the_comparison() {
     let comparison = comparison("# Variant: acks=1\n# Step: 11s kill-node node=leader:payments-0");
-    let error = run(&comparison, 0, 1, &mut || {}).unwrap_err().to_string();
+    let error = run(&comparison, (0, 1), Limits::Tab, &mut |_| {}).unwrap_err().to_string();
     assert!(error.contains("there is no partition payments-0"), "{error}");
 }
 
 #[test]
 fn a_chart_has_the_same_group_in_each_variant() {
     let second_group = "set-group members=1 group=search topics=orders";
-    let text = format!("# Variant: billing:members=3\n# Runs: 1\n# End: 12s\n{SET_UP}{second_group}");
+    let text = format!("# Variant: billing:members=3\n# Variant:\n# Runs: 1\n# End: 12s\n{SET_UP}{second_group}");
     let results = play(&Comparison::parse(&text).unwrap());
     let titles = |run: usize| results.runs[run].series.iter().map(|series| &series.title).collect::<Vec<_>>();
     assert_eq!(titles(0), titles(1));
@@ -116,12 +219,12 @@ fn a_chart_has_the_same_group_in_each_variant() {
 #[test]
 fn a_latency_is_a_lower_bound_while_older_records_are_unread() {
     let steps = "# Runs: 1\n# Step: 15s vanish actor=billing-1\n# End: 35s";
-    let comparison = comparison(&format!("# Variant: session.timeout.ms=6000\n{steps}"));
-    let table = play(&comparison).table(2, Default::default());
+    let comparison = comparison(&format!("# Variant: session.timeout.ms=6000\n# Variant:\n{steps}"));
+    let table = play(&comparison).table(&comparison);
     let row = table.iter().find(|row| row.measure == Measure::HighestLatency).unwrap();
     let texts: Vec<&str> = row.cells.iter().flatten().map(|cell| &*cell.median.text).collect();
     assert!(!texts[0].starts_with('≥') && texts[1].starts_with("≥ "), "{texts:?}");
-    assert!(row.cells[1].as_ref().unwrap().median.run.figure(Measure::HighestLatency) > 18_000_000);
+    assert!(row.cells[1].as_ref().unwrap().median.run.figure(Measure::HighestLatency).value > 18_000_000);
 }
 
 #[test]
@@ -136,17 +239,18 @@ fn a_time_per_record_is_described_as_it_was_entered() {
 #[test]
 fn a_rolling_restart_is_never_cut_short() {
     let mut comparison = comparison("# Variant: acks=1\n# Step: 11s rolling-restart downtime=10s\n# End: 20s");
-    let error = run(&comparison, 0, 1, &mut || {}).unwrap_err().to_string();
+    let error = run(&comparison, (0, 1), Limits::Tab, &mut |_| {}).unwrap_err().to_string();
     assert!(error.contains("the rolling restart has not finished"), "{error}");
     comparison.scenario.end_after_steps(Default::default());
-    run(&comparison, 0, 1, &mut || {}).unwrap();
+    run(&comparison, (0, 1), Limits::Tab, &mut |_| {}).unwrap();
 }
 
 #[test]
 fn a_growing_lag_is_highest_at_the_end() {
-    let result = run(&comparison("# Variant: time.per.record.ms=2000\n# End: 20s"), 0, 1, &mut || {}).unwrap();
-    assert!(result.figure(Measure::FinalLag) > 50);
-    assert_eq!(result.figure(Measure::FinalLag), result.figure(Measure::HighestLag));
+    let result =
+        run(&comparison("# Variant: time.per.record.ms=2000\n# End: 20s"), (0, 1), Limits::Tab, &mut |_| {}).unwrap();
+    assert!(result.figure(Measure::FinalLag).value > 50);
+    assert_eq!(result.figure(Measure::FinalLag).value, result.figure(Measure::HighestLag).value);
 }
 
 #[test]
@@ -158,18 +262,22 @@ fn completion_offers_names_and_then_values() {
 
 #[test]
 fn a_link_gives_the_same_results() {
-    let original = comparison("# Variant: acks=1\n# Runs: 1\n# Step: 12s kill-node node=leader:orders-0\n# End: 16s");
+    let original = comparison(
+        "# Variant: acks=1 # Fast\n# Goal: lost <= 0\n# Name: Peak\n# Rows: all\n# Runs: 1\n# Step: 12s kill-node node=leader:orders-0\n# End: 16s",
+    );
     let text = original.to_link_text("Checkout");
     assert_eq!(Comparison::project_in(&text), Some("Checkout"));
-    assert_eq!(play(&Comparison::parse(&text).unwrap()), play(&original));
+    assert_eq!(Comparison::parse_file(&text).unwrap(), original);
+    assert_eq!(play(&original), play(&original));
     assert!(!Comparison::is_from_other_version(&text));
     assert!(Comparison::is_from_other_version(&text.replace("# Version: ", "# Version: 9")));
 }
 
 #[test]
 fn a_report_has_the_scenario_the_figures_and_the_limits_of_the_model() {
-    let comparison = comparison("# Variant: request.timeout.ms=5000\n# Runs: 1\n# Step: 11s isolate of=1\n# End: 13s");
-    let report = play(&comparison).report(&comparison, "<Checkout>", [0, 1]);
+    let comparison =
+        comparison("# Variant: request.timeout.ms=5000\n# Variant:\n# Runs: 1\n# Step: 11s isolate of=1\n# End: 13s");
+    let report = play(&comparison).report(&comparison, "<Checkout>", &[]);
     let markdown = report.to_markdown(Some("https://example.org/link"));
     for text in [&markdown, &report.to_svg()] {
         for part in ["Isolate broker 1", "Acknowledged, then lost", "not the CPU", "request.timeout.ms=5000 in A"] {
@@ -186,7 +294,16 @@ fn markdown_shows_the_texts_of_a_link_literally() {
         let row = vec![(text.to_owned(), text.to_owned())];
         let [title, cell, note] = [text; 3].map(str::to_owned);
         let table = vec![vec![cell]];
-        Report { title, set_up: row.clone(), steps: row, table, plots: Vec::new(), notes: vec![note] }.to_markdown(None)
+        Report {
+            title,
+            set_up: row.clone(),
+            steps: row,
+            summary: vec![note.clone()],
+            table,
+            plots: Vec::new(),
+            notes: vec![note],
+        }
+        .to_markdown(None)
     };
     for (text, code, plain) in [
         ("<img src=x> &lt;", "`<img src=x> &lt;`", r"\<img src=x> \&lt;"),
@@ -219,8 +336,8 @@ fn with_an_isolated_leader_only_acks_1_loses_records() {
 fn a_producer_does_not_keep_asking_an_isolated_leader_for_metadata() {
     let steps = "# Variant: request.timeout.ms=5000\n# Step: 12s isolate of=leader:orders-0\n# End: 40s";
     for number in 1..=4 {
-        let result = run(&comparison(steps), 0, number, &mut || {}).unwrap();
-        assert!(result.figure(Measure::WritePause) < 22_000_000, "run {number}: {:?}", result.figures);
+        let result = run(&comparison(steps), (0, number), Limits::Tab, &mut |_| {}).unwrap();
+        assert!(result.figure(Measure::WritePause).value < 22_000_000, "run {number}: {:?}", result.figures);
     }
 }
 
@@ -229,8 +346,12 @@ fn a_producer_does_not_keep_asking_an_isolated_leader_for_metadata() {
 fn the_other_examples_show_what_they_promise() {
     let lag = medians(&play_example("burst"), Measure::HighestLag);
     assert!(lag[0] > lag[1] && lag[1] > 5 * lag[2], "{lag:?}");
-    let latency = medians(&play_example("deployment"), Measure::Latency);
-    assert!(latency[0] != latency[1] && latency[1] != latency[2], "{latency:?}");
+    let not_read = medians(&play_example("deployment"), Measure::NotRead);
+    assert!(not_read[0] > 2 * not_read[1] && not_read[0] > 2 * not_read[2], "{not_read:?}");
+    let recovery = medians(&play_example("replacing"), Measure::Recovery);
+    assert!(recovery[0] > 55_000_000 && recovery[1] < 35_000_000 && recovery[2] < 15_000_000, "{recovery:?}");
+    let lags = medians(&play_example("fewest"), Measure::HighestLag);
+    assert!(lags[0] > 1_000 && lags[9] < 50, "{lags:?}");
     let results = play_example("linger");
     let [bytes, latency] = [Measure::NetworkBytes, Measure::Latency].map(|measure| medians(&results, measure));
     assert!(bytes[3] < bytes[2] && bytes[2] < bytes[0], "{bytes:?}");
@@ -245,7 +366,7 @@ fn predictions() {
     let predict = |(name, text, measure, divisor): (&str, &str, Measure, u64)| {
         let comparison = Comparison::parse(text).unwrap();
         let figures = medians(&play(&comparison), measure);
-        let entry = |(variant, figure): (&String, u64)| format!("{variant:?}: {}", figure / divisor);
+        let entry = |(variant, figure): (&Variant, u64)| format!("{:?}: {}", variant.settings, figure / divisor);
         format!("{name:?}: {{{}}}", comparison.variants.iter().zip(figures).map(entry).collect::<Vec<_>>().join(", "))
     };
     let scenarios = [
@@ -257,6 +378,8 @@ fn predictions() {
             Measure::HighestLatency,
             1_000,
         ),
+        ("deployment", include_str!("../../../../tests/predictions/deployment.txt"), Measure::NotRead, 1_000),
+        ("replacement", include_str!("../../../../tests/predictions/replacement.txt"), Measure::Recovery, 1_000),
     ];
     let json = format!("{{{}}}", scenarios.map(predict).join(", "));
     std::fs::write(concat!(env!("CARGO_TARGET_TMPDIR"), "/predictions.json"), json).unwrap();
@@ -298,9 +421,9 @@ fn a_set_up_has_the_dynamic_configs_of_the_brokers() {
     let text = format!("# Variant:\n# Variant: message.max.bytes=100000\n# End: 15s\n{}", set_up.script());
     assert!(text.contains("broker=2 config.log.retention.bytes=5000"), "{text}");
     let comparison = Comparison::parse(&text).unwrap();
-    let error = run(&comparison, 0, 1, &mut || {}).expect_err("each record is too large").to_string();
+    let error = run(&comparison, (0, 1), Limits::Tab, &mut |_| {}).expect_err("each record is too large").to_string();
     assert!(error.contains("no record was written"), "{error}");
-    run(&comparison, 1, 1, &mut || {}).expect("the variant overrides the dynamic config");
+    run(&comparison, (1, 1), Limits::Tab, &mut |_| {}).expect("the variant overrides the dynamic config");
 }
 
 #[test]
@@ -312,10 +435,10 @@ fn a_variant_with_fewer_brokers_drops_the_configs_of_the_others() {
 }
 
 #[test]
-fn a_set_up_that_would_delay_the_producers_is_refused() {
+fn a_set_up_whose_request_times_out_is_refused() {
     // A request to a broker that does not exist waits for its timeout.
     let set_up = "create-topic name=t\nconfigure-brokers broker=9 config.message.max.bytes=9000\nadd-producer topic=t";
     let comparison = Comparison::parse(&format!("# Variant:\nshore-script 1\n{set_up}")).unwrap();
-    let error = run(&comparison, 0, 1, &mut || {}).expect_err("the producer would start late").to_string();
-    assert!(error.contains("the producers start at 0:10"), "{error}");
+    let error = run(&comparison, (0, 1), Limits::Tab, &mut |_| {}).expect_err("broker 9 does not respond").to_string();
+    assert!(error.contains("the set-up fails: timed out"), "{error}");
 }

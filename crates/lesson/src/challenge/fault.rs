@@ -1,6 +1,7 @@
 //! A kind of fault in a challenge: a script with random waits and random choices.
 
 use shore_base::{Duration, Random};
+use shore_experiment::scenario::Step;
 use shore_sim::{Action, ClientSpec, ConsumerSpec, ParseActionError};
 
 use super::MAX_SECONDS;
@@ -13,9 +14,9 @@ pub(super) struct Fault {
     /// The time before the first step.
     delay: Wait,
     targets: Targets,
-    /// The steps are repeated for all targets, in a random order. Otherwise they apply to one random target.
+    /// The lines are repeated for all targets, in a random order. Otherwise they apply to one random target.
     hits_all_targets: bool,
-    steps: Vec<Step>,
+    lines: Vec<Line>,
 }
 
 #[derive(Debug)]
@@ -29,7 +30,7 @@ enum Targets {
 pub(crate) type Variables = Vec<(String, String)>;
 
 #[derive(Debug)]
-enum Step {
+enum Line {
     Wait(Wait),
     Do(String),
     Report(String),
@@ -41,35 +42,36 @@ struct Wait {
     max_seconds: u64,
 }
 
-/// What a fault does at one point in time.
-pub(super) enum Effect {
-    Act(Box<Action>),
-    Report(String),
+/// The faults of one run, with their times since its start.
+#[derive(Default)]
+pub(super) struct Faults {
+    pub steps: Vec<Step>,
+    /// The lines that describe them in the report.
+    pub reports: Vec<(Duration, String)>,
 }
 
 impl Fault {
-    /// Draws the effects for one run, each with its time since the start of the run.
-    pub(crate) fn draw(&self, mut random: Random, clients: &[ClientSpec]) -> Result<Vec<(Duration, Effect)>, String> {
-        let mut effects = Vec::new();
+    /// Draws the fault for one run, and adds it to `faults`.
+    pub(super) fn draw(&self, mut random: Random, clients: &[ClientSpec], faults: &mut Faults) -> Result<(), String> {
         if !random.percent(self.percent.into()) {
-            return Ok(effects);
+            return Ok(());
         }
         let mut targets = self.targets.resolve(clients);
         let mut at = self.delay.draw(&mut random);
         while !targets.is_empty() {
             let variables = targets.swap_remove(random.below(targets.len() as u64) as usize);
-            for step in &self.steps {
-                match step {
-                    Step::Wait(wait) => at += wait.draw(&mut random),
-                    Step::Do(text) => effects.push((at, Effect::Act(Box::new(parse_action(text, &variables)?)))),
-                    Step::Report(text) => effects.push((at, Effect::Report(substitute(text, &variables)))),
+            for line in &self.lines {
+                match line {
+                    Line::Wait(wait) => at += wait.draw(&mut random),
+                    Line::Do(text) => faults.steps.push(Step::of(at, &parse_action(text, &variables)?.into())),
+                    Line::Report(text) => faults.reports.push((at, substitute(text, &variables))),
                 }
             }
             if !self.hits_all_targets {
                 break;
             }
         }
-        Ok(effects)
+        Ok(())
     }
 
     pub fn read(section: &Section) -> Result<Self, LessonError> {
@@ -77,15 +79,15 @@ impl Fault {
         let mut percent = None;
         let mut delay = None;
         let mut choice = None;
-        let mut steps = Vec::new();
+        let mut lines = Vec::new();
         for directive in &directives {
             match directive.name {
                 "chance" => directive.set_once(&mut percent, directive.number(1, 100)?)?,
                 "after" => directive.set_once(&mut delay, Wait::read(directive)?)?,
                 "one" | "each" => directive.set_once(&mut choice, directive)?,
-                "wait" => steps.push(Step::Wait(Wait::read(directive)?)),
-                "do" => steps.push(Step::Do(directive.value.to_owned())),
-                _ => steps.push(Step::Report(directive.value.to_owned())),
+                "wait" => lines.push(Line::Wait(Wait::read(directive)?)),
+                "do" => lines.push(Line::Do(directive.value.to_owned())),
+                _ => lines.push(Line::Report(directive.value.to_owned())),
             }
         }
         let targets = choice.map_or(Ok(Targets::Listed(vec![Vec::new()])), Targets::read)?;
@@ -99,7 +101,7 @@ impl Fault {
             delay: delay.unwrap_or_default(),
             targets,
             hits_all_targets: choice.is_some_and(|choice| choice.name == "each"),
-            steps,
+            lines,
         })
     }
 }

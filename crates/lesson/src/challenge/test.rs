@@ -1,15 +1,15 @@
 //! Runs a set-up through the faults of a challenge, and measures its guarantees.
 
-use std::collections::VecDeque;
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_base::{Duration, Instant, Random};
-use shore_history::recording::Recording;
+use shore_base::{Duration, Instant, Random, SmallSort};
+use shore_experiment::runner::{Probe, Runner};
+use shore_experiment::scenario::Step;
 use shore_ledger::MAX_DETAILED;
-use shore_sim::{Action, AddressedAction, ClientSpec, World};
+use shore_sim::{Action, ClientSpec, Event, World};
 
-use super::fault::Effect;
+use super::fault::Faults;
 use super::{Challenge, ChallengeError, Change, Observation, Prepared, ProgramException, ProgramLine};
 use crate::goal::{ClusterState, History, all_hold};
 
@@ -39,7 +39,7 @@ pub struct RunReport {
     pub lines: Vec<ProgramLine>,
     /// The first exception of a program.
     pub exception: Option<ProgramException>,
-    /// An encoded [`Recording`], which opens where the first guarantee broke.
+    /// An encoded [`Recording`](shore_history::recording::Recording), which opens where the first guarantee broke.
     pub recording: Rc<[u8]>,
 }
 
@@ -88,12 +88,15 @@ impl<'a> Test<'a> {
     /// The same number gives the same run. Fails if the challenge has a mistake, not if a guarantee is broken.
     pub fn run(&self, number: u32) -> Result<RunReport, ChallengeError> {
         let challenge = self.challenge;
-        let mut run = Run {
+        let Faults { steps, reports } = self.draw_faults(number)?;
+        let mut runner = Runner::new(self.prepared.world.clone());
+        let begin = runner.world.now();
+        let end = begin + challenge.duration;
+        let mut judge = Judge {
             challenge,
-            world: self.prepared.world.clone(),
+            end,
             history: self.history.clone(),
             pending_observations: challenge.observations.clone(),
-            actions: Vec::new(),
             report: RunReport {
                 number,
                 values: vec![0; challenge.guarantees.len()],
@@ -101,83 +104,70 @@ impl<'a> Test<'a> {
                 ..RunReport::default()
             },
         };
-        let begin = run.world.now();
-        let end = begin + challenge.duration;
-        let mut effects = self.draw_effects(number)?;
-        while run.world.now() < end {
-            let sample_at = run.world.now() + SAMPLE_INTERVAL;
-            while let Some((at, effect)) = effects.pop_front_if(|(at, _)| begin + *at <= sample_at) {
-                run.advance(begin + at);
-                run.apply(effect)?;
-            }
-            run.advance(sample_at);
-            run.sample(sample_at >= end)?;
+        for (at, text) in reports {
+            judge.report.steps.push(RunStep { at_micros: (begin + at).as_micros(), kind: StepKind::Fault, text });
         }
-        if !effects.is_empty() {
-            return Err(format!("a fault of run {number} continues after its end; raise \"seconds:\"").into());
-        }
-        let first_failure = run.report.steps.iter().find(|step| step.kind == StepKind::BrokenGuarantee);
+        runner.play(&steps, begin, end, &mut judge).map_err(String::from)?;
+        let mut report = judge.report;
+        report.steps.small_sort_by_key(|step| step.at_micros);
+        let first_failure = report.steps.iter().find(|step| step.kind == StepKind::BrokenGuarantee);
         let shown = first_failure.map_or(end, |step| Instant::from_micros(step.at_micros));
-        let recording = Recording::of_actions(self.prepared.initial_state.clone(), run.actions, end, shown);
-        Ok(RunReport { recording: recording.encode().map_err(String::from)?.into(), ..run.report })
+        let recording = runner.into_recording(self.prepared.initial_state.clone(), shown).map_err(String::from)?;
+        Ok(RunReport { recording: recording.into(), ..report })
     }
 
-    fn draw_effects(&self, number: u32) -> Result<VecDeque<(Duration, Effect)>, String> {
+    fn draw_faults(&self, number: u32) -> Result<Faults, String> {
         let clients: Vec<_> = self.prepared.world.actor_snapshots().filter_map(|actor| actor.spec).collect();
-        let mut effects = Vec::new();
+        let mut faults = Faults::default();
         for (index, fault) in self.challenge.faults.iter().enumerate() {
-            effects.extend(fault.draw(Random::stream(number.into(), &format!("fault {index}")), &clients)?);
+            fault.draw(Random::stream(number.into(), &format!("fault {index}")), &clients, &mut faults)?;
         }
-        effects.sort_by_key(|(at, _)| *at);
-        Ok(effects.into())
+        faults.steps.small_sort_by_key(|step| step.at);
+        let mut times = faults.steps.iter().map(|step| step.at).chain(faults.reports.iter().map(|(at, _)| *at));
+        if times.any(|at| at > self.challenge.duration) {
+            return Err(format!("a fault of run {number} continues after its end; raise \"seconds:\""));
+        }
+        Ok(faults)
     }
 }
 
-struct Run<'a> {
+/// Measures the guarantees and the costs of a run.
+struct Judge<'a> {
     challenge: &'a Challenge,
-    world: World,
+    end: Instant,
     history: History,
     pending_observations: Vec<Observation>,
-    actions: Vec<(Instant, AddressedAction)>,
     report: RunReport,
 }
 
-impl Run<'_> {
-    fn advance(&mut self, to: Instant) {
-        self.world.advance(to);
-        // The disks are modelled, so no output needs handling.
-        while self.world.poll().is_some() {}
-        for event in self.world.events() {
-            self.history.observe(&event);
-        }
+impl Probe for Judge<'_> {
+    fn interval(&self) -> Duration {
+        SAMPLE_INTERVAL
     }
 
-    fn apply(&mut self, effect: Effect) -> Result<(), String> {
-        let now = self.world.now();
-        match effect {
-            Effect::Report(text) => {
-                self.report.steps.push(RunStep { at_micros: now.as_micros(), kind: StepKind::Fault, text })
-            }
-            Effect::Act(action) => {
-                self.actions.push((now, (*action.clone()).into()));
-                let result = self.world.act(*action);
-                // A run must not pass without its fault. If the run has already failed, ignore a refused fault.
-                if self.report.broken_count() == 0 {
-                    result
-                        .map_err(|reason| format!("a fault of run {} is not possible: {reason}", self.report.number))?;
-                }
-            }
+    fn observe(&mut self, _: &World, events: &[Event]) -> Result<(), String> {
+        for event in events {
+            self.history.observe(event);
         }
         Ok(())
     }
 
-    fn sample(&mut self, is_end: bool) -> Result<(), String> {
-        let cluster = ClusterState::new(&self.world, &self.history);
+    /// A run must not pass without its fault. If the run has already failed, a refused fault does not matter.
+    fn handle_refusal(&mut self, _: &Step, reason: &str) -> Result<(), String> {
+        match self.report.broken_count() {
+            0 => Err(format!("a fault of run {} is not possible: {reason}", self.report.number)),
+            _ => Ok(()),
+        }
+    }
+
+    fn sample(&mut self, world: &World) -> Result<(), String> {
+        let is_end = world.now() >= self.end;
+        let cluster = ClusterState::new(world, &self.history);
         if cluster.ledger.records().counts(|_| true).sent > MAX_DETAILED {
             return Err(format!("a run can follow {MAX_DETAILED} records at most; lower the load or shorten the run"));
         }
         let RunReport { values, costs, steps, .. } = &mut self.report;
-        let at_micros = self.world.now().as_micros();
+        let at_micros = world.now().as_micros();
         for observation in
             self.pending_observations.extract_if(.., |observation| all_hold(&mut observation.when, &cluster))
         {

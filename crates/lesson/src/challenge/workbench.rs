@@ -180,7 +180,7 @@ impl Workbench {
     pub fn permit(&self, action: &Action) -> Result<(), NotPermitted> {
         match action {
             Action::Add(client) | Action::Restart(client) => self.permit_client(client).map_err(NotPermitted),
-            Action::Group(_) => Err("in a challenge, change each consumer by itself".into()),
+            Action::Group(_) => Err("in a challenge, change each client by itself".into()),
             Action::Client(_, ClientAction::SetRate { .. } | ClientAction::SetPace { .. }) => {
                 Err(format!("{FIXED_LOAD}, so the records per second cannot be changed").into())
             }
@@ -193,7 +193,7 @@ impl Workbench {
             Action::Node(_, NodeAction::SetRack { .. }) | Action::RollingRestart(RestartAction::AssignRacks { .. }) => {
                 Err("the brokers of a challenge stay in their racks; move replicas instead".into())
             }
-            Action::Cluster(_) => Err("a challenge has only one cluster".into()),
+            Action::Cluster(_) => Err("a challenge has only one cluster, with a fixed number of brokers".into()),
             Action::Zone(action) if !action.is_fault_or_repair() => {
                 Err("the zones of a challenge stay as they are; move replicas instead".into())
             }

@@ -303,7 +303,7 @@ pub const FACTS: &[Fact] = &[
         name: "delivery",
         argument: Argument::Group,
         options: &[],
-        doc: "`delivery(g)`: the median milliseconds from a send until the group has the record, in the last 10 s",
+        doc: "`delivery(g)`: the median milliseconds from a send until the group has handled the record, in the last 10 s",
         evaluate: |cluster, query| {
             let latencies = recent_traffic(cluster, None).end_to_end_latencies;
             let own = latencies.iter().find(|(group, _)| **group == *query.argument);

@@ -162,8 +162,8 @@ impl Monitor {
             Action::Client(_, ClientAction::SetRate { .. } | ClientAction::SetPace { .. }) => {
                 Err("an operator cannot change how many records an application sends or handles".into())
             }
-            Action::Cluster(_) => Err("an incident has only one cluster".into()),
-            Action::Group(_) => Err("in an incident, change each consumer by itself".into()),
+            Action::Cluster(_) => Err("an incident has only one cluster, with a fixed number of brokers".into()),
+            Action::Group(_) => Err("in an incident, change each client by itself".into()),
             Action::Add(new) | Action::Restart(new) => self.permit_client(new).map_err(NotPermitted),
             _ => Ok(()),
         }

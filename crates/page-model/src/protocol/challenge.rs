@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_lesson::challenge::{ChallengeText, Change, CrashedClient, RunReport, SourceFile};
+use shore_lesson::challenge::{ChallengeText, Change, CrashedClient, SourceFile};
 
 /// A message from the worker that runs the learner's cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -21,15 +21,4 @@ pub enum Solution {
     Reference,
     /// The source of the learner's program.
     Program(Rc<SourceFile>),
-}
-
-/// A message from a test worker.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub enum TestUpdate {
-    /// These changes were applied to the start state.
-    Prepared(Rc<[Change]>),
-    /// A run has finished.
-    Run(Rc<RunReport>),
-    /// The test cannot continue, for this reason.
-    Failed(Rc<str>),
 }

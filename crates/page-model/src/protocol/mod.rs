@@ -5,6 +5,7 @@
 
 mod challenge;
 mod project;
+mod runs;
 
 use std::rc::Rc;
 
@@ -14,11 +15,12 @@ use shore_lesson::{LessonText, ProgressReport};
 use shore_sim::{Action, Side};
 use shore_view::message::{Delta, Details, ErrorText, FromCluster, Query, StreamsCommand, ToBroker};
 
-pub use self::challenge::{ChallengeUpdate, Solution, TestUpdate};
+pub use self::challenge::{ChallengeUpdate, Solution};
 pub use self::project::{
-    CompareUpdate, EditorEntries, NewProject, Origin, ProjectCommand, ProjectDetails, ProjectUpdate, RunChoice,
-    RunScenario, SavedComparison, SavedResults,
+    EditorEntries, NewProject, Origin, ProjectCommand, ProjectDetails, ProjectUpdate, RunChoice, RunScenario,
+    SavedComparison, SavedResults,
 };
+pub use self::runs::{Job, RunUpdate};
 
 /// The name of the first project's database. Those of the other projects begin with it.
 pub const STORE: &str = "kafka-shore";
@@ -88,10 +90,8 @@ pub enum Start {
     Shared { brokers: i32, script: Rc<str> },
     /// Replays a recording in memory. The store is not modified.
     Recorded(Rc<[u8]>),
-    /// Takes these runs of the test of a challenge. The replies are [`FromWorker::Test`].
-    Test { file: Rc<str>, solution: Solution, runs: Vec<u32> },
-    /// Plays these runs of a comparison, each a variant and a seed. The replies are [`FromWorker::Compare`].
-    Compare { text: Rc<str>, runs: Vec<(usize, u32)> },
+    /// Plays these runs. The first one is 1. The replies are [`FromWorker::Runs`].
+    Runs { job: Job, runs: Vec<u32> },
     /// Shows the cluster of the broker that serves the page. No worker runs.
     Live,
     /// Runs no cluster. The worker can only copy the store, and create others.
@@ -115,7 +115,6 @@ pub enum FromWorker {
     /// The state to restore after a reload: a recording of the lesson so far, or the encoded changes of a challenge.
     LessonRun(Vec<u8>),
     Challenge(ChallengeUpdate),
-    Test(TestUpdate),
     /// An incident begins.
     Incident(Rc<IncidentText>),
     IncidentReport(Rc<IncidentReport>),
@@ -124,7 +123,7 @@ pub enum FromWorker {
         id: u32,
         details: ProjectDetails,
     },
-    Compare(CompareUpdate),
+    Runs(RunUpdate),
     /// The result of a command, as text for the visitor. The `id` 0 marks a notice that no command has caused.
     CommandResult {
         id: u32,

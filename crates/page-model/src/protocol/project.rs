@@ -1,9 +1,9 @@
-//! The messages about projects, their runs and their comparison.
+//! The messages about projects, their runs and their comparisons.
 
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_experiment::compare::{Results, RunResult};
+use shore_experiment::compare::Results;
 use shore_experiment::project::RunSummary;
 use shore_experiment::scenario::ClusterSettings;
 
@@ -25,8 +25,8 @@ pub enum ProjectCommand {
     ShareRun(u32),
     /// The response is [`ProjectDetails::Scenario`], for this run or else the current one.
     ReadScenario(Option<u32>),
-    /// Stores an encoded [`SavedComparison`].
-    KeepComparison(Vec<u8>),
+    /// Stores an encoded [`SavedComparison`] under its id.
+    KeepComparison(u32, Vec<u8>),
 }
 
 /// The contents of a new project.
@@ -56,8 +56,8 @@ pub enum RunChoice {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum ProjectUpdate {
     Created(NewProject),
-    /// What the project has stored. It follows [`FromWorker::Opened`](super::FromWorker::Opened).
-    Comparison(SavedComparison),
+    /// What the project has stored, by id. It follows [`FromWorker::Opened`](super::FromWorker::Opened).
+    Comparisons(Vec<(u32, SavedComparison)>),
 }
 
 /// The response to a [`ProjectCommand`] that reads something.
@@ -88,14 +88,14 @@ pub struct NewProject {
     pub script: Option<Rc<str>>,
 }
 
-/// The Compare view of a project, as its store has it.
+/// A comparison, as the store of its project has it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SavedComparison {
-    /// The text of a [`Comparison`](shore_experiment::compare::Comparison). Empty if the view was never used.
+    /// The text of a [`Comparison`](shore_experiment::compare::Comparison). Empty if it was deleted.
     pub text: Rc<str>,
     /// Its set-up is not that of the stage.
     pub has_own_set_up: bool,
-    /// The view is open, so a reload returns to it.
+    /// The Compare view shows it, so a reload returns to it.
     pub is_shown: bool,
     /// An encoded [`SavedResults`], which another version may not be able to read.
     pub results: Vec<u8>,
@@ -103,13 +103,3 @@ pub struct SavedComparison {
 
 /// The version that has played a comparison, the text of that comparison, and its results.
 pub type SavedResults = (u32, Rc<str>, Results);
-
-/// A message from a worker that plays runs of a comparison.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub enum CompareUpdate {
-    /// It has played this many more seconds.
-    Progress(u32),
-    Run(Rc<RunResult>),
-    /// The comparison cannot continue, for this reason.
-    Failed(Rc<str>),
-}

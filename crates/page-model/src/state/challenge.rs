@@ -9,7 +9,7 @@ use shore_lesson::challenge::{
     ChallengeText, Change, CrashedClient, ProgramException, ProgramLine, RUNS, RunReport, SourceFile,
 };
 
-use crate::protocol::{ChallengeUpdate, Solution, TestUpdate};
+use crate::protocol::{ChallengeUpdate, RunUpdate, Solution};
 
 /// What the page knows about a challenge.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -90,7 +90,7 @@ pub enum ChallengeMsg {
     StopTest,
     /// Shows the test from before a reload.
     RestoreTest(SavedTest),
-    Tested(Solution, TestUpdate),
+    Tested(Solution, RunUpdate),
     SelectRun(u32),
     SetOpenRun(Option<u32>),
     ShowExplanation(bool),
@@ -165,7 +165,7 @@ impl ChallengeState {
             ChallengeMsg::RestoreTest(SavedTest { changes, source, runs }) => {
                 self.test = Some(TestState { changes, source, ..TestState::default() });
                 for run in runs {
-                    self.apply_to_own_test(TestUpdate::Run(run.into()));
+                    self.apply_to_own_test(RunUpdate::Tested(run.into()));
                 }
                 self.update(ChallengeMsg::StopTest);
             }
@@ -197,7 +197,7 @@ impl ChallengeState {
         }
     }
 
-    fn apply_to_own_test(&mut self, update: TestUpdate) {
+    fn apply_to_own_test(&mut self, update: RunUpdate) {
         let Some(test) = &mut self.test else { return };
         test.apply(update);
         if test.has_passed() {
@@ -257,13 +257,14 @@ impl TestState {
         self.runs.values().map(|run| run.costs[index]).max().filter(|_| self.is_complete())
     }
 
-    fn apply(&mut self, update: TestUpdate) {
+    fn apply(&mut self, update: RunUpdate) {
         match update {
-            TestUpdate::Prepared(changes) => self.changes = changes,
-            TestUpdate::Run(run) => {
+            RunUpdate::Prepared(changes) => self.changes = changes,
+            RunUpdate::Tested(run) => {
                 self.runs.insert(run.number, run);
             }
-            TestUpdate::Failed(reason) => self.error = Some(reason),
+            RunUpdate::Failed(reason) => self.error = Some(reason),
+            RunUpdate::Progress(_) | RunUpdate::Compared(_) => {}
         }
     }
 }
@@ -279,7 +280,7 @@ mod tests {
         let step = RunStep { at_micros: 0, kind: StepKind::BrokenGuarantee, text: String::new() };
         for number in (1..=RUNS).rev() {
             let run = RunReport { number, steps: vec![step.clone(); broken(number)], ..RunReport::default() };
-            state.update(ChallengeMsg::Tested(Solution::Own(Rc::default()), TestUpdate::Run(Rc::new(run))));
+            state.update(ChallengeMsg::Tested(Solution::Own(Rc::default()), RunUpdate::Tested(Rc::new(run))));
         }
     }
 

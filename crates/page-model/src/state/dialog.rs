@@ -92,6 +92,8 @@ pub enum Dialog {
     Import,
     Step(StepChoice),
     ShareComparison,
+    /// Names this variant of the comparison, or else the comparison.
+    NameComparison(Option<usize>),
     Confirm(Question),
     Help,
 }
@@ -101,6 +103,8 @@ pub enum Dialog {
 pub enum StepChoice {
     New,
     At(usize),
+    /// The data that the brokers hold at the start.
+    Start,
     End,
 }
 

@@ -36,7 +36,7 @@ use shore_lesson::LessonText;
 
 pub use self::challenge::{ChallengeMsg, ChallengePane, ChallengeState, SavedTest, TestState};
 pub use self::client_code::ShownClient;
-pub use self::compare::{CompareMsg, CompareState};
+pub use self::compare::{Attempt, CompareEntry, CompareMsg, CompareState};
 pub use self::dialog::{Dialog, Question, SentCommand, StepChoice};
 pub use self::filter::{EventCategory, Filter, RANGES};
 pub use self::flow::{FlowMsg, FlowState};
@@ -382,11 +382,11 @@ impl App {
         Rc::make_mut(&mut self.compare).update(message, self.pricing);
     }
 
-    /// The worker sends the comparison whenever a cluster opens, so it must not replace newer edits.
-    fn restore_comparison(&mut self, saved: &SavedComparison) {
-        if self.compare.comparison.is_none() {
+    /// The worker sends the comparisons whenever a cluster opens, so it must not replace newer edits.
+    fn restore_comparisons(&mut self, saved: &[(u32, SavedComparison)]) {
+        if !saved.is_empty() && self.compare.entries.is_empty() && self.compare.deleted.is_empty() {
             Rc::make_mut(&mut self.compare).restore(saved);
-            if saved.is_shown {
+            if saved.iter().any(|(_, saved)| saved.is_shown) {
                 self.view_choice.choose(View::Compare);
             }
         }
@@ -507,12 +507,11 @@ impl App {
             | FromWorker::Exported { .. }
             | FromWorker::Program { .. }
             | FromWorker::LessonRun(_)
-            | FromWorker::Compare(_)
             | FromWorker::Project(ProjectUpdate::Created(_))
             | FromWorker::Details { .. }
             | FromWorker::ProjectDetails { .. }
-            | FromWorker::Test(_) => {}
-            FromWorker::Project(ProjectUpdate::Comparison(saved)) => self.restore_comparison(&saved),
+            | FromWorker::Runs(_) => {}
+            FromWorker::Project(ProjectUpdate::Comparisons(saved)) => self.restore_comparisons(&saved),
             FromWorker::Opened => {
                 self.worker_state = WorkerState::Running;
                 self.screen = Screen::default();

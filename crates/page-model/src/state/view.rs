@@ -92,7 +92,7 @@ mod tests {
             (show(View::Flow), View::Flow),
             (show(View::BothClusters), View::Flow),
             (show(View::Compare), View::Compare),
-            (open_run(Some((0, 1))), View::Flow),
+            (open_run(Some(Default::default())), View::Flow),
             (show(View::Brokers), View::Brokers),
             (open_run(None), View::Compare),
             (Msg::Compare(CompareMsg::EditOnStage), View::Brokers),

@@ -4,6 +4,7 @@ mod actions;
 mod broker;
 mod client;
 mod cluster;
+mod compare;
 mod crash;
 mod export;
 mod hostile;

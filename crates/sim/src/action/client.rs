@@ -196,6 +196,12 @@ impl ClientSpec {
 }
 
 impl World {
+    /// Whether a simulated consumer is loading the state of partitions that it has got.
+    pub fn is_taking_over(&self, actor: ActorId) -> bool {
+        let consumer = self.actor(actor).and_then(Actor::app::<ConsumerApp>);
+        consumer.is_some_and(|consumer| consumer.taking_over_until > self.now())
+    }
+
     /// Returns the actions that recreate the current clients in another cluster. Skips clients that are stopping.
     pub fn client_actions(&self) -> Vec<Action> {
         let limits = self.version_limits().iter().flat_map(|(name, limits)| {

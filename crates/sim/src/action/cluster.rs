@@ -1,21 +1,29 @@
-//! Actions that concern two clusters: adding the second one, their link, and MirrorMaker. `failover` has the rest.
+//! Actions that add nodes or concern two clusters: their link, and MirrorMaker. `failover` has the rest.
 
-use shore_base::Duration;
+use shore_base::{Duration, NodeId};
 use shore_connect::mirror::{Flow, MirrorProperties};
 use shore_connect::{Config, Settings, Worker};
 use shore_engine::action::ActionError;
-use shore_engine::{Actor, Engine, actions};
+use shore_engine::disk::{Disk, DiskModel};
+use shore_engine::layout::on_localhost;
+use shore_engine::{Actor, Engine, RACK_CONFIG, actions};
 
 use super::client::{add_client, restart_client};
 use super::{Action, ClientSpec};
+use crate::MAX_BROKERS;
 use crate::world::{LinkState, Side, World};
 
 pub(crate) const ONLY_ON_PAGE: &str = "only the page has two clusters; elsewhere, start two brokers, and copy between \
     them with Apache Kafka's MirrorMaker (docs/features/mirroring.md)";
 
+pub(super) const FIXED_BROKERS: &str = "only the page and Compare add brokers by an action; start more with --brokers";
+
 actions! {
-    /// Actions on a pair of clusters, which only the page has. Each other action takes `cluster=NAME` to choose one.
+    /// Actions that only the page and Compare have. Each other action takes `cluster=NAME` to choose one of two clusters.
     pub enum ClusterAction {
+        /// Adds an empty broker to the first cluster, on the page and in a comparison. `spread-partitions` then moves
+        /// replicas to it.
+        "add-broker" => AddBroker { rack: Option<String> = None },
         /// Adds a second cluster, whose brokers are at `NAME:9092`, `NAME:9093` and so on. `first` becomes the name of
         /// the existing one. Other actions then take `cluster=NAME`, and without it apply to the first cluster.
         "add-cluster" => Add { name: String = "west".into(), first: String = "east".into(), brokers: i32 = 3 },
@@ -52,11 +60,13 @@ impl ClusterAction {
     fn perform(self, world: &mut World) -> Result<(), ActionError> {
         let now = world.now();
         let second = match (&self, &mut world.second) {
+            (Self::AddBroker { rack }, _) => return world.add_broker(rack.clone()),
             (Self::Add { name, first, brokers }, None) => return add_cluster(world, [first, name], *brokers),
             (_, None) => return Err("there is only one cluster; add another with add-cluster".into()),
             (_, Some(second)) => second,
         };
         match self {
+            Self::AddBroker { .. } => unreachable!("it needs no second cluster"),
             Self::Add { .. } => return Err("there are two clusters already".into()),
             Self::SetLink { latency, .. } if latency.is_zero() || latency > Self::MAX_LATENCY => {
                 return Err(format!("the latency must be above 0 and at most {} s", Self::MAX_LATENCY.as_secs()).into());
@@ -135,11 +145,32 @@ fn replace_workers(world: &mut World, workers: [Option<Settings>; 2]) -> Result<
 }
 
 impl World {
+    fn add_broker(&mut self, rack: Option<String>) -> Result<(), ActionError> {
+        let disk_capacity = self.second_options.ok_or(FIXED_BROKERS)?.disk_capacity;
+        let id = NodeId(self.node_snapshots().iter().filter(|node| node.is_broker).count() as i32 + 1);
+        if id.0 > MAX_BROKERS {
+            return Err(format!("a tab runs at most {MAX_BROKERS} brokers; `shore serve` runs more").into());
+        }
+        if let Some(zone) = rack.as_ref().filter(|zone| self.is_zone_down(zone)) {
+            return Err(format!("zone {zone} is down; start it first").into());
+        }
+        let model = self.broker_config().ok_or("the cluster has no brokers")?;
+        if model.advertised_host != on_localhost(id).host || model.voters().is_empty() {
+            return Err("this cluster has a fixed number of brokers".into());
+        }
+        let mut config = model.join(&[on_localhost(id)], &model.voters()).remove(0);
+        config.static_configs.remove(RACK_CONFIG);
+        config.static_configs.extend(rack.map(|rack| (RACK_CONFIG.to_owned(), rack)));
+        self.boot(config, Disk::Model(DiskModel { capacity: disk_capacity, ..DiskModel::default() }));
+        Ok(())
+    }
+
     /// Carries out an action on both clusters, and reports it among the events of each.
     pub(super) fn act_on_clusters(&mut self, action: ClusterAction) -> Result<(), ActionError> {
         Action::Cluster(action.clone()).to_line().check_lengths()?;
         action.clone().perform(self)?;
-        for side in Side::BOTH {
+        let is_of_both = !matches!(action, ClusterAction::AddBroker { .. });
+        for side in Side::BOTH.into_iter().filter(|side| is_of_both || *side == Side::First) {
             self.with_side(side, |world| world.record_action(Action::Cluster(action.clone()), |_, _| ()));
         }
         Ok(())

@@ -1,19 +1,21 @@
-//! Actions on all simulated consumers of a group.
+//! Actions on several simulated clients: the consumers of a group, or all producers.
 
 use std::sync::Arc;
 
-use shore_base::Duration;
+use shore_app::Rate;
+use shore_base::{Duration, Instant};
 use shore_engine::action::ActionError;
 use shore_engine::{AnyAction, Engine};
 
 use super::client::{check_client, find_actor};
 use super::{Action, ClientAction};
+use crate::apps::producer::ProducerApp;
 use crate::apps::spec::check_timeout;
-use crate::world::Applications;
-use crate::{ClientSpec, ConsumerSpec};
+use crate::world::{Applications, CONSOLE};
+use crate::{Burst, ClientSpec, ConsumerSpec, ProducerSpec};
 
 shore_engine::actions! {
-    /// An action on all simulated consumers of a group.
+    /// An action on several simulated clients.
     pub enum GroupAction {
         /// Adds, restarts and stops simulated consumers, so that the group has this many `members` with the settings of
         /// `add-consumer`. With an `instance`, each new member gets its own name as its instance id.
@@ -21,6 +23,8 @@ shore_engine::actions! {
         /// Restarts the simulated consumers of a group one after the other, as a deployment does. Each is down for the
         /// `downtime`, and the next one stops after a `pause`, by default 5 s.
         "restart-group" => Restart { group: String, downtime: Duration = Duration::ZERO, pause: Duration = Self::PAUSE },
+        /// Lets all simulated producers send `factor` times their rates for the `duration`. This replaces their bursts.
+        "scale-load" => ScaleLoad { factor: Rate, duration: Duration },
     }
 }
 
@@ -33,6 +37,7 @@ impl GroupAction {
     pub(super) fn perform(self, engine: &mut Engine) -> Result<(), ActionError> {
         match self {
             Self::Set { members, settings } => set_members(engine, members, &settings),
+            Self::ScaleLoad { factor, duration } => scale_load(engine, factor, duration),
             Self::Restart { group, downtime, pause } => {
                 check_timeout("downtime", downtime)?;
                 check_timeout("pause", pause)?;
@@ -48,6 +53,31 @@ impl GroupAction {
             }
         }
     }
+}
+
+fn scale_load(engine: &mut Engine, factor: Rate, length: Duration) -> Result<(), ActionError> {
+    check_timeout("duration", length)?;
+    let now = engine.now();
+    let add_burst = |spec: &mut ProducerSpec| {
+        spec.burst = Some(Burst { rate: spec.rate.times(factor), start: now.since(Instant::ZERO), length });
+    };
+    let mut has_producers = false;
+    let running = engine.actors().filter(|(_, actor)| !actor.is_stopping() && actor.name != CONSOLE);
+    for id in running.map(|(id, _)| id).collect::<Vec<_>>() {
+        let scale = |producer: &mut ProducerApp| {
+            add_burst(&mut producer.spec);
+            producer.set_rate(now, producer.spec.rate);
+        };
+        has_producers |= engine.with_app(id, scale).is_some();
+    }
+    let Applications { awaiting_zone, awaiting_failover, .. } = Applications::of(engine);
+    for client in awaiting_zone.iter_mut().chain(awaiting_failover) {
+        if let ClientSpec::Producer(spec) = client {
+            add_burst(spec);
+            has_producers = true;
+        }
+    }
+    if has_producers { Ok(()) } else { Err("this cluster has no simulated producers".into()) }
 }
 
 fn set_members(engine: &mut Engine, count: u32, settings: &ConsumerSpec) -> Result<(), ActionError> {

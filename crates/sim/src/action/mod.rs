@@ -256,6 +256,7 @@ impl Action {
             Self::Link(action) => engine.act_on_link(action)?,
             Self::Zone(action) => action.perform(engine)?,
             // Only a world can carry these out, and other hosts track or schedule their actions in its engine.
+            Self::Cluster(ClusterAction::AddBroker { .. }) => return Err(cluster::FIXED_BROKERS.into()),
             Self::Cluster(_) => return Err(ONLY_ON_PAGE.into()),
             Self::Rule(rule) => engine.add_rule(rule)?,
             Self::Fault(action) => engine.act_on_faults(action)?,

@@ -66,6 +66,9 @@ pub const SETTINGS: &[Setting] = &[
     row(Application, "time.per.record.ms", "pace", "Time per record", TimePerRecord,
         |client| text(consumer(client)?.millis_per_record())).with_placeholder("no time")
         .with_hint("The work of your application. With 20 ms, a member handles 50 records per second."),
+    row(Application, "time.per.takeover.ms", "takeover", "Time to take over a partition", time(0, HOUR),
+        |client| millis(consumer(client)?.takeover))
+        .with_hint("The member loads its cache or state for each partition that it gets, and reads nothing meanwhile."),
     row(Config, "auto.commit.interval.ms", "auto-commit", "Time between commits", time(1, MAX),
         |client| consumer(client).filter(|it| !it.has_manual_commits())
             .and_then(|it| optional(it.auto_commit.map(|interval| interval.as_millis())))),

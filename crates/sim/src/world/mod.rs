@@ -44,7 +44,7 @@ pub struct World {
     /// The requests to `/actions` that have no response yet, by the host's numbers.
     control_requests: Vec<(u32, Ticket)>,
     /// `None` if the host allows no second cluster.
-    second_options: Option<SecondClusterOptions>,
+    pub(crate) second_options: Option<SecondClusterOptions>,
     pub(crate) second: Option<Box<SecondCluster>>,
 }
 

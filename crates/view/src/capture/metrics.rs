@@ -73,7 +73,7 @@ pub fn charts(metrics: &Metrics, seconds: Range<u64>, topic: Option<&str>, max_p
             point.end_to_end_latencies.iter().find(|(name, _)| name == *group).map(|(_, latency)| latency)
         });
         let title = format!("End-to-end latency of {group}");
-        chart("end-to-end-latency", &title, "From send to consumer, log scale", ChartUnit::Millis, series)
+        chart("end-to-end-latency", &title, "From send until handled, log scale", ChartUnit::Millis, series)
     };
     let mut charts = vec![
         chart("throughput", "Throughput", "Records per second", ChartUnit::Count, throughput),

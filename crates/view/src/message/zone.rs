@@ -87,9 +87,13 @@ impl Pricing {
         bytes_per_second * self.scale * MONTH_SECONDS / 1e9
     }
 
+    pub fn monthly_dollars(self, bytes_per_second: f64) -> f64 {
+        self.monthly_gigabytes(bytes_per_second) * self.dollars_per_gigabyte
+    }
+
     /// Such as `$1,555` or `$3.11`.
     pub fn monthly_cost(self, bytes_per_second: f64) -> String {
-        match self.monthly_gigabytes(bytes_per_second) * self.dollars_per_gigabyte {
+        match self.monthly_dollars(bytes_per_second) {
             dollars @ ..100.0 => format!("${dollars:.2}"),
             dollars => format!("${}", text::format_number(dollars.round() as i64)),
         }

@@ -1,15 +1,11 @@
 //! Executes the page's commands.
 
 use shore_base::Instant;
-use shore_experiment::MAX_BROKERS;
-use shore_experiment::scenario::{DISK_BYTES, node_configs};
 use shore_history::timeline::{Input, Timeline};
 use shore_lesson::goal::Condition;
 use shore_page_model::protocol::{Command, FromWorker};
-use shore_sim::layout::Layout;
-use shore_sim::{Action, ActionId, ClockAction, Disk, DiskFault, DiskModel, Side, TerminalAction};
+use shore_sim::{Action, ActionId, ClockAction, ClusterAction, Side, TerminalAction};
 use shore_view::text;
-use shore_wasm_storage::browser::entropy;
 
 use super::{Inner, PageWatcher};
 
@@ -103,20 +99,12 @@ impl Inner {
     }
 
     fn add_broker(&mut self) -> Result<Option<ActionId>, String> {
-        let world = self.timeline.world();
-        let nodes = world.snapshot().nodes;
-        let brokers = nodes.iter().filter(|node| node.is_broker).count() as i32 + 1;
-        if brokers > MAX_BROKERS {
-            return Err(format!("a tab runs at most {MAX_BROKERS} brokers; `shore serve` runs more"));
+        let action = Action::Cluster(ClusterAction::AddBroker { rack: None });
+        let id = self.timeline.input(Input::Act(action.into()))?;
+        if self.full_since_micros.is_some() {
+            self.set_disks_full(true);
         }
-        let controllers = nodes.iter().filter(|node| node.is_controller).map(|node| node.id).collect();
-        let cluster_id = world.cluster_id().ok_or("the cluster has no nodes")?;
-        let Some(config) = node_configs(&Layout { brokers, controllers }, cluster_id, entropy()).pop() else {
-            return Ok(None);
-        };
-        let fault = self.full_since_micros.map(|_| DiskFault::Full);
-        let disk = Disk::Model(DiskModel { capacity: Some(DISK_BYTES), fault, ..DiskModel::default() });
-        Ok(self.timeline.input(Input::Boot(Box::new(config), disk))?)
+        Ok(id)
     }
 
     fn run_until(&mut self, goals: &str) -> Result<(), String> {

@@ -1,6 +1,7 @@
 //! The runs of a project: keeps the journal up to date, rebuilds the history after a reload, and begins other runs.
 
 use gloo::timers::future::TimeoutFuture;
+use shore_base::Collect;
 use shore_base::Instant;
 use shore_experiment::project::{Journal, Obstacle};
 use shore_experiment::scenario::{Scenario, SetUp};
@@ -16,7 +17,7 @@ use shore_wasm_storage::browser::now_micros;
 use super::{Cluster, Inner, PageWatcher, new_timeline};
 use crate::{port, start};
 
-/// The file of the journal with an encoded `SavedComparison`.
+/// The file of the journal with the first encoded `SavedComparison`. The others have a dot and their id after it.
 pub const COMPARISON_FILE: &str = "comparison";
 /// The file of the journal that is not empty during a rolling restart, so that a reload can say that it has ended it.
 pub(super) const RESTART_FILE: &str = "rolling-restart";
@@ -61,8 +62,8 @@ impl Cluster {
                 let run = inner.journal.log(number.unwrap_or(current)).into();
                 FromWorker::ProjectDetails { id, details: ProjectDetails::Scenario(RunScenario { stage, run }) }
             }
-            ProjectCommand::KeepComparison(bytes) => {
-                inner.journal.write(COMPARISON_FILE, bytes);
+            ProjectCommand::KeepComparison(id, bytes) => {
+                inner.journal.write(&comparison_file(id), bytes);
                 self.schedule_iteration(inner, shore_base::Duration::ZERO);
                 return Ok(None);
             }
@@ -87,14 +88,21 @@ impl Cluster {
         }
     }
 
-    /// Tells a page that has just opened the cluster what its Compare view was.
+    /// Tells a page that has just opened the cluster which comparisons it has.
     pub(super) fn send_comparison(&self) {
         let inner = self.0.borrow();
         if !inner.challenge.is_replay {
-            let saved = inner.journal.read(COMPARISON_FILE).and_then(|bytes| decode(&bytes)).unwrap_or_default();
-            port::post(&FromWorker::Project(ProjectUpdate::Comparison(saved)));
+            let id_of = |name: &str| name.strip_prefix(COMPARISON_FILE)?.strip_prefix('.')?.parse().ok();
+            let ids = inner.journal.files().files().filter_map(|entry| id_of(entry.file.base_name())).chain([0]);
+            let read = |id| Some((id, decode(&inner.journal.read(&comparison_file(id))?)?));
+            let saved = ids.collect_set().into_iter().filter_map(read).collect();
+            port::post(&FromWorker::Project(ProjectUpdate::Comparisons(saved)));
         }
     }
+}
+
+fn comparison_file(id: u32) -> String {
+    if id == 0 { COMPARISON_FILE.to_owned() } else { format!("{COMPARISON_FILE}.{id}") }
 }
 
 impl Inner {
@@ -146,7 +154,7 @@ impl Inner {
                 recording.ok_or_else(|| obstacle.unwrap_or(Obstacle::OtherVersion).explain(run))?
             }
             RunChoice::Again(run) => {
-                let Scenario { set_up, steps, end } = Scenario::parse(&self.journal.log(run))?.of_run();
+                let Scenario { set_up, steps, end, .. } = Scenario::parse(&self.journal.log(run))?.of_run();
                 let actions: Vec<_> =
                     steps.iter().map(|step| (Instant::ZERO + step.at, step.addressed_action())).collect();
                 let end = if actions.is_empty() { Instant::ZERO } else { Instant::ZERO + end };

@@ -60,7 +60,7 @@ impl Inner {
         }
     }
 
-    fn set_disks_full(&mut self, is_full: bool) {
+    pub(super) fn set_disks_full(&mut self, is_full: bool) {
         let (before, action) =
             if is_full { (None, NodeAction::FillDisk) } else { (Some(DiskFault::Full), NodeAction::HealDisk) };
         let both = self.timeline.world();

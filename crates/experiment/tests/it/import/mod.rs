@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use shore_base::{Uuid, WallTime};
 use shore_experiment::import::Import;
-use shore_experiment::scenario::Scenario;
+use shore_experiment::scenario::{ClusterSettings, Scenario};
 
 const TOPICS: &str = include_str!("topics-4.3.txt");
 const GROUPS: &str = include_str!("groups-4.3.txt");
@@ -88,4 +88,17 @@ fn large(topics: usize, partitions: usize, brokers: usize) -> String {
         }
     }
     text
+}
+
+#[test]
+fn the_clients_of_an_import_are_spread_over_the_zones() {
+    let zones =
+        ClusterSettings { zones: Some((["a", "b", "c"].map(String::from).into(), false)), ..Default::default() };
+    let set_up = Import::new(TOPICS, GROUPS).unwrap().set_up.with_settings(&zones).unwrap();
+    let world = set_up.to_start(Uuid([1; 16]), 1, WallTime::from_millis(1 << 40)).start(|_, _| {}).unwrap();
+    let zones_of = |names: Vec<String>| {
+        String::from_iter(names.iter().map(|it| world.zone_of_application(it).unwrap().to_string()))
+    };
+    assert_eq!(zones_of(set_up.producers().map(|spec| spec.name.clone()).collect()), "abca");
+    assert_eq!(Vec::from_iter(set_up.groups().into_iter().map(|(_, names)| zones_of(names))), ["a", "bca", "bc"]);
 }

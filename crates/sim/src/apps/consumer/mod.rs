@@ -37,6 +37,10 @@ pub(crate) struct ConsumerApp {
     pub spec: ConsumerSpec,
     /// The application is busy with its records until then.
     busy_until: Instant,
+    /// The application loads the state of its new partitions until then.
+    pub taking_over_until: Instant,
+    /// The time of the last [`Application::run`], which precedes each poll for outputs.
+    now: Instant,
     pub consumed: u64,
     pub paused: bool,
     /// The application has polled records and has not committed them yet.
@@ -84,6 +88,8 @@ impl ConsumerApp {
             deserializer: deserializer.map(Box::new),
             spec,
             busy_until: now,
+            taking_over_until: now,
+            now,
             consumed: 0,
             paused: false,
             has_uncommitted: false,
@@ -114,6 +120,15 @@ impl ConsumerApp {
         let unpaused: Vec<TopicPartition> = unpaused.cloned().collect();
         if !unpaused.is_empty() {
             self.consumer.pause(now, &unpaused);
+        }
+    }
+
+    /// Blocks the application like a rebalance listener that loads the state of a partition.
+    fn take_over_partition(&mut self) {
+        if !self.spec.takeover.is_zero() {
+            self.busy_until = self.busy_until.max(self.now) + self.spec.takeover;
+            self.taking_over_until = self.busy_until;
+            self.consumer.end_poll(self.now);
         }
     }
 
@@ -210,6 +225,7 @@ impl Application for ConsumerApp {
 
     fn run(&mut self, context: &mut Context<'_>) {
         let clock = context.clock;
+        self.now = clock.now;
         if self.spec.is_rack_aware {
             self.consumer.set_rack(context.host.zone().unwrap_or_default());
         }
@@ -259,6 +275,11 @@ impl Application for ConsumerApp {
             if is_loss && self.consumer.has_missed_poll() {
                 let problem = "left the group: no poll within max.poll.interval.ms";
                 self.events.push_back(ActorEvent::Problem(problem.to_owned()));
+            }
+            // A partition that the group has never read has no state yet.
+            if let shore_client::Output::Event(ConsumerEvent::Positioned { offset: 1.., committed: true, .. }) = output
+            {
+                self.take_over_partition();
             }
             return Some(Output::of_client(CONSUMER, output.map_event(consumer_event)));
         }

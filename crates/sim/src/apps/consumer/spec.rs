@@ -21,6 +21,8 @@ settings! {
         topics: Vec<String> = Vec::new() => required "topics",
         /// The number of records that the application processes in a second; 0 for no limit.
         pace: Rate = Rate::default() => usual "pace",
+        /// The time that the application needs to load its cache or state for a partition that the group has read before.
+        takeover: Duration = Duration::ZERO => rare "takeover",
         /// Each protocol has only some of the other settings.
         protocol: GroupProtocol = Classic => rare "protocol",
         remote_assignor: Option<String> = None => rare "remote-assignor",
@@ -94,6 +96,7 @@ const LIMITED_FIELDS: &[(&str, &[GroupProtocol], &str)] = &[
     ("commit", &[Classic, Consumer], "it acknowledges each record"),
     ("commit-every", &[Classic, Consumer], "it acknowledges each record"),
     ("commit-on-revoke", &[Classic, Consumer], "it acknowledges each record"),
+    ("takeover", &[Classic, Consumer], "its members share all partitions"),
     ("fetch-min-bytes", &[Classic, Consumer], "use another protocol"),
     ("fetch-max-wait", &[Classic, Consumer], "use another protocol"),
     ("rack-aware", &[Classic, Consumer], "share consumers always fetch from the leader"),
@@ -173,6 +176,7 @@ impl ConsumerSpec {
             return Err(format!("fetch-max-wait must be below the request timeout of {}", request_timeout.text()));
         }
         check_timeout("max-poll-interval", self.max_poll_interval)?;
+        check_timeout("takeover", self.takeover)?;
         check_timeout("commit-every", self.commit_every.unwrap_or_default())?;
         check_timeout("session-timeout", self.session_timeout)
     }
@@ -196,7 +200,8 @@ impl AppSpec for ConsumerSpec {
     const DOC: &'static str = "Adds a simulated consumer that processes `pace` records per second. With `protocol=consumer` \
         or `protocol=share`, the configs of its group replace some fields. With an Avro `schema`, it fails on the values \
         that this schema cannot read. `commit` and `commit-every` replace automatic commits with manual ones, and \
-        `commit-on-revoke` adds a rebalance listener that commits. With `rack-aware`, its `client.rack` is its zone.";
+        `commit-on-revoke` adds a rebalance listener that commits. With `rack-aware`, its `client.rack` is its zone. \
+        `takeover` is how long its rebalance listener blocks for each assigned partition that the group has read before.";
     const EXAMPLES: &'static [&'static str] = &[
         "add-consumer name=a group=g topics=x,y pace=50 assignors=range,cooperative-sticky reset=earliest isolation=read_committed auto-commit=off commit=before session-timeout=45s instance=i1 fails-on=broken on-error=dead-letter",
         "add-consumer name=a group=g topics=x pace=0 protocol=consumer remote-assignor=range reset=earliest isolation=read_uncommitted auto-commit=5s on-error=retry",

@@ -129,6 +129,7 @@ fn describe_cluster_action(action: &ClusterAction) -> EventEntry {
     const MIRROR_MAKER: &str = "MirrorMaker";
     let repair = EventType::FaultCleared { other: None };
     let (subject, kind, text) = match action {
+        ClusterAction::AddBroker { .. } => ("Cluster", EventType::ConfigChanged, "Has a new broker".to_owned()),
         ClusterAction::Add { name, brokers, .. } => {
             (&**name, EventType::ConfigChanged, format!("Added, with {}", text::count(*brokers, "broker")))
         }

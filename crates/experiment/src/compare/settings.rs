@@ -1,17 +1,19 @@
-//! A variant: some settings that differ from the set-up, such as `acks=all, request.timeout.ms=5000`.
+//! The settings of a variant: those that differ from the set-up, such as `acks=all, request.timeout.ms=5000`.
 //!
 //! A setting applies to all producers, groups or topics that have it. A prefix limits it to one: `billing:members=6`.
+
+use std::num::NonZeroU64;
 
 use shore_broker::{
     RACK_AWARE_SELECTOR, SELECTOR_CONFIG, is_valid_broker_config, is_valid_topic_config, used_broker_configs,
     used_topic_configs,
 };
-use shore_sim::settings::{Kind, SETTINGS, Setting, Unit, config_value};
+use shore_sim::settings::{Kind, SETTINGS, Setting, Unit};
 use shore_sim::{
-    Action, AdminAction, ClientSpec, ClusterAction, ConsumerSpec, GroupAction, GroupProtocol, ProducerSpec, Replicas,
-    Value,
+    Action, AdminAction, ClientSpec, ClusterAction, ConsumerSpec, GroupAction, GroupProtocol, ProducerSpec, Value,
 };
 use shore_streams::Values;
+use shore_view::text;
 
 use crate::scenario::{Scenario, SetUp, Step};
 use crate::{ExperimentError, MAX_BROKERS};
@@ -23,7 +25,7 @@ const FETCH_FROM_FOLLOWERS: &str = "fetch.from.followers";
 const MAX_COMPLETIONS: usize = 40;
 
 /// The settings of a variant.
-pub struct Variant(Vec<Assignment>);
+pub(super) struct Settings(Vec<Assignment>);
 
 struct Assignment {
     /// The name of a producer, a group or a topic.
@@ -47,6 +49,9 @@ enum Target {
     MirrorMaker,
     /// A field of `set-cluster-link`.
     Link(&'static str),
+    /// The rate for these sides of replication.
+    Throttle(&'static [&'static str]),
+    StoredData,
 }
 
 const FLAG: &[&str] = &["true", "false"];
@@ -57,6 +62,10 @@ const OWN_SETTINGS: &[(&str, Target, &[&str])] = &[
     ("members", Target::Members, &[]),
     ("replication.factor", Target::Replication, &[]),
     ("brokers", Target::Brokers, &[]),
+    ("replication.throttled.rate", Target::Throttle(&["leader", "follower"]), &[]),
+    ("leader.replication.throttled.rate", Target::Throttle(&["leader"]), &[]),
+    ("follower.replication.throttled.rate", Target::Throttle(&["follower"]), &[]),
+    ("stored.bytes", Target::StoredData, &[]),
     ("static.membership", Target::StaticMembers, FLAG),
     (FETCH_FROM_FOLLOWERS, Target::Client, FLAG),
     ("offset.lag.max", Target::MirrorMaker, &[]),
@@ -68,14 +77,14 @@ const OWN_SETTINGS: &[(&str, Target, &[&str])] = &[
     ("cluster.link.bytes.per.second", Target::Link("bandwidth"), &[]),
 ];
 
-impl Variant {
+impl Settings {
     /// Commas or spaces separate the settings. A word without `=` is a unit, or continues a list.
     pub fn parse(text: &str) -> Result<Self, ExperimentError> {
         let text = text.split('=').map(str::trim).collect::<Vec<_>>().join("=");
         let mut assignments: Vec<Assignment> = Vec::new();
         for word in text.split([',', ' ']).filter(|word| !word.is_empty()) {
             let Some((name, value)) = word.split_once('=') else {
-                if let Some(last) = assignments.last_mut().filter(|_| Unit::is_symbol(word)) {
+                if let Some(last) = assignments.last_mut().filter(|_| Unit::is_symbol(word.trim_end_matches("/s"))) {
                     last.value += word;
                     continue;
                 }
@@ -97,8 +106,10 @@ impl Variant {
             assignments.push(Assignment { owner, name: name.to_owned(), value: value.to_owned() });
         }
         for assignment in &mut assignments {
-            let value = config_value(&assignment.name, &assignment.value);
-            assignment.value = value.map_err(|error| assignment.invalid(error))?;
+            if let Some(unit) = unit_of(&assignment.name) {
+                let value = unit.convert(assignment.value.trim_end_matches("/s"));
+                assignment.value = value.map_err(|error| assignment.invalid(error))?;
+            }
         }
         // These decide which other settings are possible.
         let is_first = |assignment: &mut Assignment| ["group.protocol", "brokers"].contains(&&*assignment.name);
@@ -151,7 +162,9 @@ impl Assignment {
         let target = self.find_target(&scenario.set_up)?;
         let set_up = &mut scenario.set_up;
         match target {
-            Target::Brokers | Target::BrokerConfig if self.owner.is_some() => {
+            Target::Brokers | Target::BrokerConfig | Target::Throttle(_) | Target::StoredData
+                if self.owner.is_some() =>
+            {
                 return Err(format!("{} applies to all brokers; remove the prefix", self.name));
             }
             Target::MirrorMaker | Target::Link(_) if self.owner.is_some() => {
@@ -159,6 +172,11 @@ impl Assignment {
             }
             Target::MirrorMaker => return self.change_mirror_maker(scenario),
             Target::Link(field) => return self.set_link(field, set_up),
+            Target::Throttle(sides) => return self.set_throttle(sides, set_up),
+            Target::StoredData => {
+                scenario.stored_bytes = self.value.parse().map_err(|_| self.invalid("write a size such as 100MB"))?;
+                return Ok(());
+            }
             Target::Brokers => return self.set_brokers(set_up),
             Target::BrokerConfig => return self.set_broker_config(set_up),
             _ if self.name == FETCH_FROM_FOLLOWERS && self.value == "true" => self.set_replica_selector(set_up)?,
@@ -278,12 +296,29 @@ impl Assignment {
         let is_link = |action: &&mut Action| matches!(action, Action::Cluster(ClusterAction::SetLink { .. }));
         let link = set_up.actions.iter_mut().find(is_link);
         let link = link.ok_or_else(|| self.invalid("the set-up has no link to a second cluster"))?;
-        let (number, symbol) = match field {
-            "latency" => (self.value.clone(), "ms"),
-            _ => (Unit::Bytes.convert(&self.value).map_err(|error| self.invalid(error))?, ""),
-        };
-        let changed = link.with_field(field, Some(&format!("{number}{symbol}")));
+        let symbol = if field == "latency" { "ms" } else { "" };
+        let changed = link.with_field(field, Some(&format!("{}{symbol}", self.value)));
         *link = changed.map_err(|_| self.invalid("write a whole number"))?;
+        Ok(())
+    }
+
+    /// Kafka throttles only the replicas that their topic lists, and takes the rate only as a dynamic config.
+    fn set_throttle(&self, sides: &[&str], set_up: &mut SetUp) -> Result<(), String> {
+        self.value.parse::<NonZeroU64>().map_err(|_| self.invalid("write the bytes per second, such as 5MB"))?;
+        for side in sides {
+            let rate =
+                Self { owner: None, name: format!("{side}.replication.throttled.rate"), value: self.value.clone() };
+            let replicas =
+                Self { owner: None, name: format!("{side}.replication.throttled.replicas"), value: "*".into() };
+            rate.remove_dynamic_config(set_up);
+            let config = [(rate.name, rate.value)].into();
+            set_up.actions.push(Action::Admin(AdminAction::ConfigureBrokers {
+                broker: None,
+                config,
+                reset: Vec::new(),
+            }));
+            replicas.change_topics(Target::TopicConfig, set_up)?;
+        }
         Ok(())
     }
 
@@ -324,10 +359,9 @@ impl Assignment {
                 _ if is_valid_topic_config(&self.name, &self.value) => *old,
                 _ => return Err(self.invalid("a topic does not accept this value")),
             };
-            if new.1 != old.1 {
+            // The partitions of the set-up would favour the variant that happens to keep them.
+            if target != Target::TopicConfig {
                 place_again(set_up, topic, new.0, new.1);
-            } else if new.0 != old.0 {
-                set_partitions(set_up, topic, new.0, new.1);
             }
         }
         for action in set_up.actions.iter_mut().filter(|_| target == Target::TopicConfig) {
@@ -410,31 +444,36 @@ impl Assignment {
     }
 }
 
+/// The unit of a setting's number. The name can have a prefix.
+pub(super) fn unit_of(name: &str) -> Option<Unit> {
+    let name = name.rsplit(':').next().unwrap_or(name);
+    match Setting::find(name).map(|setting| setting.kind) {
+        Some(Kind::Number { unit, .. }) => unit,
+        _ if name.ends_with("throttled.rate") || name.ends_with("bytes.per.second") => Some(Unit::Bytes),
+        _ => Unit::of_config(name),
+    }
+}
+
+/// A number for a setting, exactly and with a convenient unit.
+pub(super) fn format_value(name: &str, value: u64) -> String {
+    let number = |value: u64| text::format_number(value as i64);
+    match unit_of(name) {
+        Some(Unit::Millis) => text::time_span(value as i64),
+        Some(Unit::Bytes) => {
+            let units = [(1_000_000_000, "GB"), (1_000_000, "MB"), (1_000, "kB")];
+            let (size, symbol) =
+                units.into_iter().find(|(size, _)| value >= *size && value.is_multiple_of(*size)).unwrap_or((1, "B"));
+            format!("{} {symbol}", number(value / size))
+        }
+        _ => number(value),
+    }
+}
+
 fn consumer_in(action: &Action) -> Option<&ConsumerSpec> {
     match action {
         Action::Add(ClientSpec::Consumer(spec)) | Action::Restart(ClientSpec::Consumer(spec)) => Some(spec),
         Action::Group(GroupAction::Set { settings, .. }) => Some(settings),
         _ => None,
-    }
-}
-
-/// The partitions that the topic has stay on their brokers, so that a fault hits the same ones in all variants.
-fn set_partitions(set_up: &mut SetUp, topic: &str, partitions: usize, replicas: usize) {
-    let brokers = set_up.brokers;
-    let is_reassigned =
-        |action: &Action| matches!(action, Action::Admin(AdminAction::Reassign { topic: name, .. }) if name == topic);
-    let has_plain_placement = !set_up.actions.iter().any(is_reassigned);
-    let placement = set_up.actions.iter_mut().find_map(|action| match action {
-        Action::Admin(AdminAction::CreateTopic { name, assignment, .. }) if name == topic => Some(assignment),
-        _ => None,
-    });
-    let Some(placement) = placement.filter(|placement| has_plain_placement && !placement.is_empty()) else {
-        return place_again(set_up, topic, partitions, replicas);
-    };
-    placement.truncate(partitions);
-    // Each further partition is one broker after its predecessor.
-    while let Some(last) = placement.last().filter(|_| placement.len() < partitions) {
-        placement.push(Replicas(last.0.iter().map(|broker| broker.rem_euclid(brokers) + 1).collect()));
     }
 }
 
@@ -455,7 +494,7 @@ fn change_actions(
     Ok(is_used)
 }
 
-/// Lets the controller place the replicas of a topic, because the placement of the set-up no longer fits.
+/// Lets the controller place the replicas of a topic, which it does anew for each seed.
 fn place_again(set_up: &mut SetUp, topic: &str, partitions: usize, replicas: usize) {
     set_up
         .actions

@@ -1,0 +1,419 @@
+//! Watches a run for what the ledger does not know: outages of producers, rebalances, ISRs, disks, and the records
+//! that pass through both clusters.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::rc::Rc;
+
+use shore_base::{Collect, Duration, Instant, NodeId, SmallMap};
+use shore_broker::Node;
+use shore_broker::event::Event as NodeEvent;
+use shore_broker::group::{GroupEvent, StateName};
+use shore_ledger::{Counts, Traffic};
+use shore_sim::{Action, ActorEvent, ActorId, ClientSpec, Event, EventKind, Side, World};
+use shore_view::capture::clusters::failover_losses;
+use shore_view::capture::ledger;
+
+use super::Limits;
+use super::figures::first_sent_at;
+use crate::runner::Probe;
+use crate::scenario::{PRODUCERS_START, Scenario, Step, clock};
+
+pub(super) const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
+const SAMPLES_PER_SECOND: u64 = 10;
+
+pub(super) struct Tracker<'a> {
+    /// The time 0 of the scenario.
+    pub origin: Instant,
+    /// The last problem that a client has reported.
+    pub problem: Option<String>,
+    /// One for each second since the producers have started.
+    pub seconds: Vec<Second>,
+    /// The groups of the simulated clients.
+    pub groups: BTreeMap<String, Group>,
+    /// The longest time from the kill of a producer until its successor's first acknowledgement.
+    pub producer_outages: Outages,
+    /// The longest time in which some replica was out of sync.
+    pub replica_outages: Outages,
+    /// Of the partitions with a replica that was out of sync, or else of all.
+    pub smallest_isr: Option<(bool, usize)>,
+    /// The bytes of each broker, if the steady load continued for the retention time.
+    pub projected_bytes: SmallMap<i32, u64>,
+    samples: u64,
+    current: Second,
+    producers: Vec<Producer>,
+    /// The topic of each producer that is down, and when it was killed.
+    down_producers: Vec<(String, Instant)>,
+    readings: Vec<Reading>,
+    steady: Range<Instant>,
+    /// The bytes that each partition of the first cluster has got in the `steady` period.
+    steady_bytes: BTreeMap<(std::sync::Arc<str>, i32), u64>,
+    limits: Limits,
+    on_progress: &'a mut dyn FnMut(u32),
+}
+
+/// The gauges of one second.
+#[derive(Clone, Default)]
+pub(super) struct Second {
+    /// Both are totals since the start.
+    pub lost: u64,
+    pub handled_twice: u64,
+    /// The mean number of partitions that a group did not read, summed over the groups.
+    pub not_read: f32,
+    /// The highest number of partitions with a replica that was out of sync.
+    pub under_replicated: u32,
+    /// By broker of the first cluster.
+    pub disk_bytes: Vec<u64>,
+}
+
+#[derive(Default)]
+pub(super) struct Group {
+    pub rebalances: u64,
+    /// The partitions that its members have had, with the last sample in which one of them was reading.
+    pub partitions: BTreeMap<(Side, String, i32), u64>,
+    /// The sum over all samples of the partitions that nobody was reading.
+    pub missed_samples: u64,
+    /// The last sample had such a partition.
+    pub is_missing_partitions: bool,
+}
+
+#[derive(Clone, Copy, Default)]
+pub(super) struct Outages {
+    longest: Duration,
+    /// The start of the oldest outage that has not ended.
+    since: Option<Instant>,
+}
+
+struct Producer {
+    actor: (Side, ActorId),
+    name: String,
+    topic: String,
+    added_at: Instant,
+    /// The records that it has yet to send.
+    remaining: u64,
+    has_acknowledged: bool,
+}
+
+/// A group has received records of a partition with copies from the other cluster.
+struct Reading {
+    at: Instant,
+    time_per_record: Duration,
+    side: Side,
+    group: Rc<str>,
+    topic: String,
+    partition: i32,
+    offsets: Range<i64>,
+}
+
+impl Outages {
+    /// The longest outage, and whether one continues.
+    pub fn longest(self, now: Instant) -> (Duration, bool) {
+        (self.longest.max(now.since(self.since.unwrap_or(now))), self.since.is_some())
+    }
+}
+
+impl Probe for Tracker<'_> {
+    fn interval(&self) -> Duration {
+        SAMPLE_INTERVAL
+    }
+
+    fn observe(&mut self, world: &World, events: &[Event]) -> Result<(), String> {
+        for (side, events) in [(Side::First, events), (Side::Second, world.second_events())] {
+            for event in events {
+                self.handle_event(world.side(side), side, event)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn sample(&mut self, world: &World) -> Result<(), String> {
+        if world.now() <= self.origin + PRODUCERS_START {
+            (self.on_progress)(0);
+            return Ok(());
+        }
+        self.samples += 1;
+        // A sample follows the steps of its time, so it belongs to the second that begins with it.
+        if self.samples.is_multiple_of(SAMPLES_PER_SECOND) {
+            self.finish_second(world)?;
+        }
+        self.sample_groups(world);
+        self.sample_replicas(world);
+        Ok(())
+    }
+
+    fn handle_refusal(&mut self, step: &Step, reason: &str) -> Result<(), String> {
+        if step.at < PRODUCERS_START {
+            return Err(format!("the set-up fails: {reason}"));
+        }
+        Err(format!("the step at {} is not possible: {reason}", clock(step.at)))
+    }
+}
+
+impl<'a> Tracker<'a> {
+    pub fn new(scenario: &Scenario, origin: Instant, limits: Limits, on_progress: &'a mut dyn FnMut(u32)) -> Self {
+        let of_set_up = scenario.set_up.clusters().flat_map(|cluster| cluster.actions.iter().cloned());
+        let group_of = |action: Action| match action {
+            Action::Add(client) => client.group().map(str::to_owned),
+            Action::Group(shore_sim::GroupAction::Set { settings, .. }) => Some(settings.group),
+            _ => None,
+        };
+        let groups = of_set_up.chain(scenario.steps.iter().map(Step::action)).filter_map(group_of);
+        Self {
+            origin,
+            problem: None,
+            seconds: Vec::new(),
+            groups: groups.map(|name| (name, Group::default())).collect_map(),
+            producer_outages: Outages::default(),
+            replica_outages: Outages::default(),
+            smallest_isr: None,
+            projected_bytes: SmallMap::new(),
+            samples: 0,
+            current: Second::default(),
+            producers: Vec::new(),
+            down_producers: Vec::new(),
+            readings: Vec::new(),
+            steady: origin + PRODUCERS_START..origin + scenario.steady_until(),
+            steady_bytes: BTreeMap::new(),
+            limits,
+            on_progress,
+        }
+    }
+
+    pub fn last_second(&self) -> &Second {
+        self.seconds.last().expect("a scenario ends after the start of its producers")
+    }
+
+    /// The traffic of both clusters, for each of [`Self::seconds`].
+    pub fn traffic_by_second(&self, world: &World) -> Vec<Traffic> {
+        let start = self.origin + PRODUCERS_START;
+        let first = start.since(Instant::ZERO).as_secs();
+        let mut all = vec![Traffic::default(); self.seconds.len()];
+        let last = all.len() - 1;
+        for (_, cluster) in world.sides() {
+            for (second, traffic) in (first..).zip(&mut all) {
+                traffic.add(&ledger(cluster).metrics().traffic(second..second + 1, None));
+            }
+        }
+        // A copy counts from the sending of its original, and not at all if the group has handled that.
+        let mut handled = BTreeSet::new();
+        for Reading { at, time_per_record, side, group, topic, partition, offsets } in &self.readings {
+            let own = ledger(world.side(*side));
+            let traffic = &mut all[last.min(at.since(start).as_secs() as usize)];
+            for (count, offset) in (1..).zip(offsets.clone()) {
+                let Some((id, entry)) = own.record_at(topic, *partition, offset) else { continue };
+                if own.records().stream_of(entry).is_of_mirror_maker()
+                    && let Some(sent_at) = first_sent_at(world, *side, group, (topic, *partition), offset)
+                    && handled.insert((group, *side, id))
+                {
+                    traffic.add_end_to_end_latency(group, (*at + *time_per_record * count).since(sent_at));
+                }
+            }
+        }
+        all
+    }
+
+    fn handle_event(&mut self, cluster: &World, side: Side, event: &Event) -> Result<(), String> {
+        let at = event.at;
+        match &event.kind {
+            // A run must not look healthy because one of its steps has failed.
+            EventKind::Actor { event: ActorEvent::Done { result: Err(reason), .. }, .. } => {
+                return Err(match at.since(self.origin) {
+                    at if at < PRODUCERS_START => format!("the set-up fails: {reason}"),
+                    at => format!("a step has failed at {}: {reason}", clock(at)),
+                });
+            }
+            EventKind::Actor { actor, event } => self.handle_client_event(cluster, (side, *actor), at, event),
+            EventKind::ActorAdded { actor, .. } => {
+                if let Some(ClientSpec::Producer(spec)) = cluster.actor(*actor).and_then(ClientSpec::of_actor) {
+                    let is_idle = spec.rate.in_1000_seconds() == 0;
+                    self.producers.push(Producer {
+                        actor: (side, *actor),
+                        remaining: if is_idle { 0 } else { spec.limit.unwrap_or(u64::MAX) },
+                        name: spec.name,
+                        topic: spec.topic,
+                        added_at: at,
+                        has_acknowledged: false,
+                    });
+                }
+            }
+            EventKind::Acted(action) if let Some(name) = action.killed_actor() => {
+                for killed in self.producers.extract_if(.., |it| it.actor.0 == side && it.name == name) {
+                    self.down_producers.extend((killed.remaining > 0).then_some((killed.topic, at)));
+                }
+            }
+            EventKind::Node { event, .. } if at >= self.steady.start => self.handle_node_event(side, at, event),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn handle_client_event(&mut self, cluster: &World, actor: (Side, ActorId), at: Instant, event: &ActorEvent) {
+        let producer = self.producers.iter_mut().find(|producer| producer.actor == actor);
+        match (event, producer) {
+            (ActorEvent::Failed { error, .. }, _) => self.problem = Some(error.to_string()),
+            (ActorEvent::ConsumerFailed { .. }, _) => self.problem = event.problem(),
+            (ActorEvent::Gone, Some(_)) => self.producers.retain(|producer| producer.actor != actor),
+            (ActorEvent::Produced { values, .. }, Some(producer)) => {
+                producer.remaining = producer.remaining.saturating_sub(values.len() as u64);
+            }
+            // A failover can rename a producer, so the successor is the next new producer for the same topic.
+            (ActorEvent::Acknowledged { .. }, Some(producer)) if !producer.has_acknowledged => {
+                producer.has_acknowledged = true;
+                let is_predecessor =
+                    |(topic, since): &mut (String, Instant)| *topic == producer.topic && *since <= producer.added_at;
+                if let Some((_, since)) = self.down_producers.extract_if(.., is_predecessor).next() {
+                    self.producer_outages.longest = self.producer_outages.longest.max(at.since(since));
+                }
+            }
+            (ActorEvent::Consumed { topic, partition, records }, _) => {
+                let has_copies = ledger(cluster).copies().any(|(.., copies)| *copies.topic == **topic);
+                if has_copies
+                    && let Some(((first, _), (last, _))) = records.first().zip(records.last())
+                    && let Some(state) = cluster.actor(actor.1).map(|actor| actor.state())
+                    && let Some(member) = state.membership().filter(|it| self.groups.contains_key(it.group))
+                {
+                    self.readings.push(Reading {
+                        at,
+                        time_per_record: cluster.time_per_record(actor.1).unwrap_or_default(),
+                        side: actor.0,
+                        group: member.group.into(),
+                        topic: topic.clone(),
+                        partition: *partition,
+                        offsets: *first..last + 1,
+                    });
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn handle_node_event(&mut self, side: Side, at: Instant, event: &NodeEvent) {
+        match event {
+            // A rebalance counts when it begins, because it can wait for a dead member until the end.
+            NodeEvent::Group(
+                GroupEvent::StateChanged { group, to: StateName::PreparingRebalance, .. }
+                | GroupEvent::TargetAssigned { group, .. },
+            ) => {
+                if let Some(group) = self.groups.get_mut(&**group) {
+                    group.rebalances += 1;
+                }
+            }
+            NodeEvent::Appended { topic, partition, bytes, request: Some(_), .. }
+                if side == Side::First && self.steady.contains(&at) =>
+            {
+                *self.steady_bytes.entry((topic.clone(), *partition)).or_default() += *bytes as u64;
+            }
+            _ => {}
+        }
+    }
+
+    /// A partition is read while it has a running leader, and a member that is neither paused nor taking over.
+    fn sample_groups(&mut self, world: &World) {
+        for (side, cluster) in world.sides() {
+            for (id, actor) in cluster.actors() {
+                let state = actor.state();
+                let Some(member) = state.membership() else { continue };
+                let Some(group) = self.groups.get_mut(member.group) else { continue };
+                let is_ready = !state.is_paused() && !cluster.is_taking_over(id);
+                for assigned in member.partitions {
+                    let log = ledger(cluster).partition(&assigned.topic, assigned.partition);
+                    let has_leader = log.is_some_and(|log| log.leader_log(cluster, assigned.partition).is_some());
+                    let last_read =
+                        group.partitions.entry((side, assigned.topic.clone(), assigned.partition)).or_default();
+                    if is_ready && has_leader {
+                        *last_read = self.samples;
+                    }
+                }
+            }
+        }
+        for group in self.groups.values_mut() {
+            group.partitions.retain(|(side, ..), _| is_serving(world, *side));
+            let missed = group.partitions.values().filter(|last_read| **last_read != self.samples).count();
+            group.missed_samples += missed as u64;
+            group.is_missing_partitions = missed > 0;
+            self.current.not_read += missed as f32 / SAMPLES_PER_SECOND as f32;
+        }
+    }
+
+    /// The ISR keeps a broker that has died until its session expires. Here it is out of sync at once.
+    fn sample_replicas(&mut self, world: &World) {
+        let mut under_replicated = 0;
+        for (_, cluster) in world.sides().filter(|(side, _)| is_serving(world, *side)) {
+            let ready: Vec<NodeId> = cluster.ready_brokers().collect();
+            let newest = newest_metadata(cluster);
+            let ledger = ledger(cluster);
+            for topic in ledger.topics() {
+                for partition in ledger.partitions_of(topic) {
+                    let (in_sync, replicas) = match newest.map(|node| node.partition(topic, partition)) {
+                        Some(Some(it)) => {
+                            (it.isr.iter().filter(|id| ready.contains(&NodeId(**id))).count(), it.replicas.len())
+                        }
+                        Some(None) => continue,
+                        None => (0, 1),
+                    };
+                    under_replicated += u32::from(in_sync < replicas);
+                    let candidate = (in_sync >= replicas, in_sync);
+                    self.smallest_isr = Some(self.smallest_isr.map_or(candidate, |known| known.min(candidate)));
+                }
+            }
+        }
+        self.current.under_replicated = self.current.under_replicated.max(under_replicated);
+        let outages = &mut self.replica_outages;
+        (outages.longest, _) = outages.longest(world.now());
+        outages.since = (under_replicated > 0).then(|| outages.since.unwrap_or(world.now()));
+    }
+
+    fn finish_second(&mut self, world: &World) -> Result<(), String> {
+        let mut counts = Counts::default();
+        let (never_copied, mut handled_twice) = failover_losses(world);
+        for (_, cluster) in world.sides() {
+            counts += ledger(cluster).records().counts(|_| true);
+            handled_twice += ledger(cluster).all_group_counts().map(|counts| counts.handled_twice).sum::<u64>();
+        }
+        // The estimate of a comparison does not know what applications write.
+        self.limits.check_size(counts.sent as u64, world.file_bytes())?;
+        let brokers = world.files().filter(|(node, _)| !shore_broker::CONTROLLERS.contains(node));
+        self.seconds.push(Second {
+            lost: counts.acknowledged_then_lost as u64 + never_copied,
+            handled_twice,
+            disk_bytes: brokers.map(|(_, files)| files.size_bytes()).collect(),
+            ..std::mem::take(&mut self.current)
+        });
+        self.producer_outages.since = self.down_producers.first().map(|(_, since)| *since);
+        if let Some(node) = newest_metadata(world).filter(|_| world.now() >= self.steady.end) {
+            self.project_disks(node);
+        }
+        (self.on_progress)(1);
+        Ok(())
+    }
+
+    fn project_disks(&mut self, node: &Node) {
+        let steady_millis = self.steady.end.since(self.steady.start).as_millis() as u64;
+        self.projected_bytes = SmallMap::new();
+        let mut retentions = SmallMap::new();
+        for ((topic, partition), bytes) in &self.steady_bytes {
+            let retention = *retentions.entry(topic).or_insert_with(|| retention_millis(node, topic));
+            let projected = bytes.saturating_mul(retention) / steady_millis;
+            for broker in node.partition(topic, *partition).iter().flat_map(|record| &record.replicas) {
+                *self.projected_bytes.entry(*broker).or_default() += projected;
+            }
+        }
+    }
+}
+
+/// False for the cluster that the last failover has left.
+pub(super) fn is_serving(world: &World, side: Side) -> bool {
+    world.failover().is_none_or(|(from, _)| from != side)
+}
+
+/// A broker that is cut off from the controllers has old metadata.
+fn newest_metadata(cluster: &World) -> Option<&Node> {
+    cluster.ready_brokers().filter_map(|id| cluster.node(id)).max_by_key(|node| node.metadata_end())
+}
+
+/// 0 for a topic that deletes no records by their age.
+fn retention_millis(node: &Node, topic: &str) -> u64 {
+    let configs = node.topic_configs(Some(topic));
+    let value = |name: &str| configs.iter().find(|config| config.name == name).map_or("", |config| &config.value);
+    if value("cleanup.policy").contains("delete") { value("retention.ms").parse().unwrap_or(0) } else { 0 }
+}
