@@ -42,6 +42,7 @@ jobs:
           - guides
           - java
           - export
+          - compare
           - predictions
           - traffic
           - suites

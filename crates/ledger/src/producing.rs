@@ -267,7 +267,9 @@ impl Ledger {
         let numbers: Vec<u64> = client.sends.unfinished.iter().map(|(number, _)| number as u64).collect();
         let unsent: Vec<RecordId> =
             client.sends.unsent.values().flatten().flat_map(|batch| batch.records.iter().copied()).collect();
+        let streams: Vec<u32> = client.sends.unfinished().filter_map(|id| Some(self.records.get(id)?.stream)).collect();
         self.record_failure(now, actor, &numbers, &SendFailure::Abandoned);
+        self.write_pauses.end_pauses_of(&streams);
         self.end_transit(now, &unsent);
     }
 

@@ -45,6 +45,11 @@ impl WritePauses {
         }
     }
 
+    /// The time until a producer has a successor is no pause of the cluster.
+    pub fn end_pauses_of(&mut self, streams: &[u32]) {
+        self.partitions.retain(|(stream, _), _| !streams.contains(stream));
+    }
+
     /// A reload fails the records in flight, which starts a pause even on a healthy partition. This ends those pauses.
     /// As a heuristic, a pause of a second or more counts as a real outage, and continues after the reload.
     pub fn end_short_pauses(&mut self, now: Instant) {

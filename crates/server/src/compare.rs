@@ -101,8 +101,9 @@ fn play(comparison: &Comparison, text: &str, jobs: usize) -> Result<Results, Str
     let mut progress = Progress::new(comparison);
     std::thread::scope(|scope| {
         for sender in vec![sender; jobs.min(schedule.len())] {
-            let (schedule, next, played_seconds) = (&schedule, &next, &played_seconds);
-            scope.spawn(move || {
+            scope.spawn(|| {
+                // Only the sender moves to the thread. The channel closes when the last thread has ended.
+                let sender = sender;
                 // A comparison shares parts by `Rc`, so each thread needs its own.
                 let comparison = Comparison::parse(text).expect("the text was parsed before");
                 let mut on_progress = |seconds: u32| {
@@ -204,9 +205,11 @@ fn to_json(comparison: &Comparison, results: &Results) -> Value {
 fn figure_to_json(comparison: &Comparison, results: &Results, variant: usize, measure: Measure) -> Value {
     let mut runs: Vec<_> = results.runs.iter().filter(|run| run.variant == variant).collect();
     runs.sort_by_key(|run| run.number);
-    let value = |run: &compare::RunResult| measure.scale(run.figure(measure).value, comparison.pricing);
+    let value = |run: &compare::RunResult| run.priced_figure(measure, comparison.pricing).value;
     let values: Vec<u64> = runs.iter().map(|run| value(run)).collect();
+    let row = results.row(comparison, measure);
     json!({
+        "detail": row.detail,
         "label": measure.label(),
         "unit": match (measure, measure.quantity()) {
             (Measure::ZoneRate, _) => "bytes per second",
@@ -215,7 +218,7 @@ fn figure_to_json(comparison: &Comparison, results: &Results, variant: usize, me
             (_, Quantity::Bytes) => "bytes",
             (_, Quantity::Dollars) => "cents",
         },
-        "median": results.median(variant, measure).map(|run| value(run)),
+        "median": row.cells[variant].as_ref().map(|cell| cell.median.figure.value),
         "min": values.iter().min(),
         "max": values.iter().max(),
         "runs": values,

@@ -115,6 +115,11 @@ pub fn duration(micros: u64) -> String {
     }
 }
 
+/// Such as `$1,555` or `$3.11`.
+pub fn dollars(amount: f64) -> String {
+    if amount < 100.0 { format!("${amount:.2}") } else { format!("${}", format_number(amount.round() as i64)) }
+}
+
 /// Virtual time since the cluster began: `00:12.345`, with hours once there are any.
 pub fn clock(micros: u64) -> String {
     let millis = micros / 1_000 % 1_000;

@@ -13,7 +13,7 @@ use std::rc::Rc;
 
 use shore_base::SmallMap;
 use shore_experiment::compare::{Comparison, Cost, LETTERS, Limits, RunResult};
-use shore_page_model::protocol::{Job, ProjectCommand, SavedComparison, Start, ToWorker};
+use shore_page_model::protocol::{ComparisonSelection, Job, ProjectCommand, SavedComparison, Start, ToWorker};
 use shore_page_model::state::{App, CompareMsg, CompareState, Msg, WorkerState};
 use shore_sim::{Action, ClockAction};
 use shore_view::message::{Screen, encode};
@@ -118,19 +118,25 @@ pub fn use_comparison(ui: &Ui, app: &App, start: &Start) {
     });
 }
 
-/// `stored` has the revision of each comparison that this page has written, and whether it was shown.
-fn store_changes(ui: &Ui, state: &CompareState, is_shown: bool, stored: &mut SmallMap<u32, (u32, bool)>) {
-    let mut store = |id: u32, version: (u32, bool), saved: &dyn Fn() -> SavedComparison| {
+/// The revision and the selection with which a comparison is stored.
+type StoredVersion = (u32, ComparisonSelection);
+
+fn store_changes(ui: &Ui, state: &CompareState, is_shown: bool, stored: &mut SmallMap<u32, StoredVersion>) {
+    let mut store = |id: u32, version: StoredVersion, saved: &dyn Fn() -> SavedComparison| {
         if stored.insert(id, version).unwrap_or_default() != version {
             ui.command(ProjectCommand::KeepComparison(id, encode(&saved())));
         }
     };
     for entry in &state.entries {
-        let is_shown = is_shown && state.current().is_some_and(|current| current.id == entry.id);
-        store(entry.id, (entry.revision, is_shown), &|| entry.to_saved(is_shown));
+        let selection = match state.current() {
+            Some(current) if current.id != entry.id => ComparisonSelection::Other,
+            _ if is_shown => ComparisonSelection::Shown,
+            _ => ComparisonSelection::Current,
+        };
+        store(entry.id, (entry.revision, selection), &|| entry.to_saved(selection));
     }
     for &id in &state.deleted {
-        store(id, (u32::MAX, false), &SavedComparison::default);
+        store(id, (u32::MAX, ComparisonSelection::Other), &SavedComparison::default);
     }
 }
 

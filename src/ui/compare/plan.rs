@@ -51,7 +51,7 @@ pub fn Plan(PlanProps { state, comparison }: &PlanProps) -> Html {
                     </button>
                 </header>
                 if entry.has_own_set_up {
-                    <p class="small muted">{ "It is from a run, a link or a file. Changes on the stage do not reach it." }</p>
+                    <p class="small muted">{ "It is from a run, a link or a file, and does not follow the stage." }</p>
                 }
                 { set_up(&comparison.scenario.set_up) }
                 <header><h2>{ "Faults and load" }</h2></header>

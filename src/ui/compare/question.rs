@@ -72,6 +72,7 @@ fn variant(ui: &Ui, comparison: &Rc<Comparison>, index: usize, error: &Option<St
     let remove = on_edit(ui, comparison, move |comparison, _| {
         comparison.variants.remove(index);
     });
+    let rename = ui.on_open(Dialog::NameComparison(Some(index)));
     let own_letter = LETTERS[index];
     let list = format!("settings-{index}");
     let completions = completions(settings);
@@ -86,8 +87,10 @@ fn variant(ui: &Ui, comparison: &Rc<Comparison>, index: usize, error: &Option<St
                 value={settings.clone()} {oninput} />
             <datalist id={list}>{ for completions.into_iter().map(|value| html! { <option {value} /> }) }</datalist>
             <span class="variant-tools">
-                { tool(icons::EDIT, format!("Name variant {own_letter}"), ui.on_open(Dialog::NameComparison(Some(index)))) }
-                if comparison.variants.len() > 1 { { tool(icons::CLOSE, format!("Remove variant {own_letter}"), remove) } }
+                { tool(icons::EDIT, format!("Name variant {own_letter}"), rename) }
+                if comparison.variants.len() > 1 {
+                    { tool(icons::CLOSE, format!("Remove variant {own_letter}"), remove) }
+                }
             </span>
             if let Some(error) = error { <p {class} role="status">{ error }</p> }
         </li>

@@ -67,9 +67,9 @@ pub fn share_dialog(comparison: &Comparison) -> Html {
                 </p>
             }
             <p>
-                { "The link has the set-up, the steps, the variants, the goals and the seeds. It plays the runs again, and gives \
-                   exactly these results in this version of kafka-shore. In another version, it says that they \
-                   can differ." }
+                { "The link has the set-up, the steps, the variants, the goals and the seeds. It plays the runs \
+                   again, and gives exactly these results in this version of kafka-shore. In another version, it says \
+                   that they can differ." }
             </p>
             <CopyField label="Link to this comparison" action="Copy link" text={route_of(comparison).url()} />
         </Frame>

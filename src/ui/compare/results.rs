@@ -82,7 +82,9 @@ fn figures(ui: &Ui, entry: &CompareEntry, played: &Comparison) -> Html {
                 </label>
                 if has_projections { <div key={entry.id}>{ pricing_fields(ui, played.pricing) }</div> }
             </div>
-            <div class="result-charts">{ for (0..charts.len()).map(|slot| chart(ui, entry, played, &charts, slot)) }</div>
+            <div class="result-charts">
+                { for (0..charts.len()).map(|slot| chart(ui, entry, played, &charts, slot)) }
+            </div>
         </>
     }
 }

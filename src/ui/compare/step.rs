@@ -67,8 +67,8 @@ pub fn StepDialog(StepProps { comparison, choice }: &StepProps) -> Html {
                 <input type="text" autocomplete="off" value={(*quantity).clone()} oninput={on_input(&quantity)} />
                 if is_start {
                     <small>
-                        { "Such as 200 MB. It is in a topic that nobody reads, and a replaced or added broker must copy \
-                           its share. All brokers together hold 1 GB in a tab." }
+                        { "Such as 200 MB. It is in a topic that nobody reads, and a replaced or added broker must \
+                           copy its share. All brokers together hold 1 GB in a tab." }
                     </small>
                 }
             </label>
@@ -89,7 +89,8 @@ pub fn StepDialog(StepProps { comparison, choice }: &StepProps) -> Html {
             }
             if let Some(end) = new_end {
                 <p class="tinted tone-normal" role="status">
-                    { format!("The end moves from {} to {}, so that the cluster can recover.", clock(scenario.end), clock(end)) }
+                    { format!("The end moves from {} to {}", clock(scenario.end), clock(end)) }
+                    { ", so that the cluster can recover." }
                 </p>
             }
             if let Some(error) = error { <p class="form-error tinted tone-bad" role="alert">{ error }</p> }

@@ -29,7 +29,7 @@ pub fn table(ui: &Ui, entry: &CompareEntry, played: &Comparison) -> Html {
             <>
                 <thead><tr>
                     <th scope="col"><code>{ with_breaks(&search.title()) }</code></th>
-                    <>{ for rows.iter().map(|column| html! { <th scope="col">{ column.measure.label() }</th> }) }</>
+                    <>{ for rows.iter().map(|column| html! { <th scope="col">{ title(column) }</th> }) }</>
                     <th scope="col">{ "Goals" }</th>
                 </tr></thead>
                 <tbody>{ for played.played_variants().into_iter().zip(&verdicts).enumerate().map(row) }</tbody>
@@ -40,7 +40,7 @@ pub fn table(ui: &Ui, entry: &CompareEntry, played: &Comparison) -> Html {
         let row = |row: &Row| {
             html! {
                 <tr key={row.measure.id()}>
-                    <th scope="row">{ row.measure.label() }</th>
+                    <th scope="row">{ title(row) }</th>
                     <>{ for row.cells.iter().map(|it| cell(row.measure, it)) }</>
                     if shows_overlaps { <td class="small muted">{ row.describe_overlaps() }</td> }
                 </tr>
@@ -70,6 +70,15 @@ pub fn table(ui: &Ui, entry: &CompareEntry, played: &Comparison) -> Html {
         <div class="result-table" tabindex="0" role="group" aria-label="Table of the results">
             <table>{ content }</table>
         </div>
+    }
+}
+
+fn title(row: &Row) -> Html {
+    html! {
+        <>
+            { row.measure.label() }
+            if !row.detail.is_empty() { { " " }<small class="muted">{ &row.detail }</small> }
+        </>
     }
 }
 

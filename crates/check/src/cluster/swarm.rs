@@ -684,6 +684,8 @@ mod tests {
             &["set-rate", "set-pace", "pause-consumer", "resume-consumer", "seek", "commit", "limit-version"],
             "they change only a simulated client, whose requests the cluster gets anyway",
         ),
+        (&["scale-load"], "it changes only the rates of simulated producers"),
+        (&["add-broker"], "the new broker starts like one whose disk was replaced, and the swarm reassigns replicas"),
         (&["set-offsets"], "it sends the same request as reset-offsets"),
         (&["send-records"], "its records take the path of those of any producer"),
         (&["acknowledge", "configure-group"], "`modern_groups` plans them"),

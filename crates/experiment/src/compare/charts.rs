@@ -168,8 +168,7 @@ impl Results {
     fn plot_over_values(&self, comparison: &Comparison, measure: Measure) -> (Plot, Vec<Option<Rc<RunResult>>>) {
         let quantity = measure.quantity();
         let variants = comparison.played_variants();
-        let point =
-            |run: &Rc<RunResult>| quantity.to_point(measure.scale(run.figure(measure).value, comparison.pricing));
+        let point = |run: &Rc<RunResult>| quantity.to_point(run.priced_figure(measure, comparison.pricing).value);
         let medians: Vec<_> = (0..variants.len()).map(|variant| self.median(variant, measure).cloned()).collect();
         let line = Line {
             label: String::new(),

@@ -9,7 +9,7 @@ use shore_view::capture::clusters::{failover_report, mirrored_topics, unmirrored
 use shore_view::capture::ledger;
 
 use super::run::STORED_DATA;
-use super::tracker::{SAMPLE_INTERVAL, Tracker, is_serving};
+use super::tracker::{Projection, SAMPLE_INTERVAL, Tracker, is_serving};
 use super::{Figure, Measure};
 use crate::scenario::{PRODUCERS_START, Scenario};
 
@@ -23,21 +23,26 @@ const FIRST_SECONDS: usize = 10;
 /// The records that are on their way at the end.
 #[derive(Default)]
 struct Backlog {
-    /// Of the group that is furthest behind.
-    lag: u64,
-    oldest_unread: Duration,
+    /// Of the group that is furthest behind, with its name.
+    lag: (u64, Rc<str>),
+    oldest_unread: (Duration, Rc<str>),
     /// The records without a result in their producers.
     unsent: u64,
     oldest_unsent: Duration,
 }
 
-/// In the order of [`Measure::ALL`]. `traffic` has one entry for each second.
-pub(super) fn read(world: &World, scenario: &Scenario, tracker: &Tracker, traffic: &[Traffic]) -> Vec<Figure> {
+/// The figures in the order of [`Measure::ALL`], and their subjects. `traffic` has one entry for each second.
+pub(super) fn read(
+    world: &World,
+    scenario: &Scenario,
+    tracker: &Tracker,
+    traffic: &[Traffic],
+) -> (Vec<Figure>, Vec<(Measure, String)>) {
     let steady = &traffic[..(scenario.steady_until() - PRODUCERS_START).as_secs() as usize];
     let usual_wait = USUAL_WAIT.max(2 * highest_latency(&sum(&steady[..steady.len().min(FIRST_SECONDS)])));
     let mut total = sum(traffic);
     let backlog = add_backlog(world, tracker, &mut total);
-    let has_unread = backlog.oldest_unread > usual_wait;
+    let has_unread = backlog.oldest_unread.0 > usual_wait;
     let has_unsent = backlog.oldest_unsent > usual_wait;
     let has_groups = !total.end_to_end_latencies.is_empty();
 
@@ -56,25 +61,19 @@ pub(super) fn read(world: &World, scenario: &Scenario, tracker: &Tracker, traffi
     let unacknowledged = (counts.sent_then_lost + counts.never_stored) as u64;
     let skipped = failover_report(world, &mirrored_topics(world)).map_or(0, |report| report.skipped as u64);
     let any_loss = last.lost + unacknowledged + counts.failed as u64 + deleted_unread + skipped;
-    let (downtime, is_down) = tracker.producer_outages.longest(world.now());
-    let (recovery, is_recovering) = tracker.replica_outages.longest(world.now());
+    let (downtime, down_producer, is_down) = tracker.downtime(world.now());
+    let (recovery, is_recovering) = recovery(scenario, tracker, world.now());
     let has_recovery = !recovery.is_zero();
-    let is_paused = is_down || (has_unsent && backlog.oldest_unsent.abs_diff(write_pause) < USUAL_WRITE);
+    let is_waiting = has_unsent && backlog.oldest_unsent.abs_diff(write_pause) < USUAL_WRITE;
 
-    let rebalances = tracker.groups.values().map(|group| group.rebalances).max().unwrap_or(0);
+    let worst = WorstGroups::of(tracker, &total, &backlog);
     // The groups of a failover form anew in the other cluster, which is no rebalance.
-    let has_rebalances = rebalances > 0 && !scenario.has_failover();
-    let not_read = tracker.groups.values().filter_map(|group| {
-        (group.missed_samples * SAMPLE_INTERVAL.as_micros() as u64).checked_div(group.partitions.len() as u64)
-    });
-    let not_read = Duration::from_micros(not_read.max().unwrap_or(0));
+    let has_rebalances = worst.value(Measure::Rebalances) > 0 && !scenario.has_failover();
     let is_not_read = tracker.groups.values().any(|group| group.is_missing_partitions);
-    let highest_lag = total.lags.iter().map(|(_, lag)| *lag as u64).fold(backlog.lag, u64::max);
     let fullest = last.disk_bytes.iter().copied().max().unwrap_or(0);
     let emptiest = last.disk_bytes.iter().copied().min().unwrap_or(0);
     let moves_data = scenario.moves_data();
     let zone_rate = sum(steady).zone_bytes(None) / steady.len() as u64;
-    let produce_latency = |percent| total.produce_latency.percentile(percent).unwrap_or_default();
 
     let count = |value: u64, is_notable| Figure { value, is_notable, is_lower_bound: false };
     let if_any = |value: u64| count(value, value > 0);
@@ -83,7 +82,16 @@ pub(super) fn read(world: &World, scenario: &Scenario, tracker: &Tracker, traffi
         is_notable,
         is_lower_bound: is_lower_bound && !time.is_zero(),
     };
-    let figure = |measure: &Measure| match measure {
+    // A backlog that is much younger than a latency will hardly raise it.
+    let latency = |value: u64, is_notable, waiting: Duration| {
+        let is_lower_bound = waiting > usual_wait && 2 * waiting.as_micros() as u64 > value;
+        time(Duration::from_micros(value), is_notable, is_lower_bound)
+    };
+    let produce_latency = |percent, is_notable| {
+        let value = total.produce_latency.percentile(percent).unwrap_or_default();
+        latency(value.as_micros() as u64, is_notable, backlog.oldest_unsent)
+    };
+    let figure = |&measure: &Measure| match measure {
         Measure::AnyLoss => count(any_loss, false),
         Measure::Lost => count(last.lost, true),
         Measure::LostTime => time(lost_time(world), scenario.has_failover(), false),
@@ -93,33 +101,90 @@ pub(super) fn read(world: &World, scenario: &Scenario, tracker: &Tracker, traffi
         Measure::Skipped => if_any(skipped),
         Measure::Duplicated => if_any(counts.duplicated as u64),
         Measure::HandledTwice => count(last.handled_twice, has_groups),
-        Measure::WritePause => time(write_pause.max(downtime), true, is_paused),
-        Measure::ProducerDown => time(downtime, !downtime.is_zero(), is_down),
-        Measure::ProduceLatency => time(produce_latency(99), has_recovery || !has_groups, has_unsent),
-        // The downtime of one producer hides how long the others have waited.
-        Measure::HighestProduceLatency => time(produce_latency(100), !downtime.is_zero() && has_recovery, has_unsent),
-        Measure::Latency => time(worst_latency(&total, 99).unwrap_or_default(), has_groups, has_unread || has_unsent),
-        Measure::HighestLatency => {
-            time(worst_latency(&total, 100).unwrap_or_default(), has_groups, has_unread || has_unsent)
+        Measure::WritePause => time(write_pause.max(downtime), true, is_down || is_waiting),
+        Measure::RunningWritePause => time(write_pause, !downtime.is_zero() && !scenario.has_failover(), is_waiting),
+        Measure::ProduceLatency => produce_latency(99, has_recovery || !has_groups),
+        Measure::HighestProduceLatency => produce_latency(100, false),
+        Measure::Latency | Measure::HighestLatency => {
+            latency(worst.value(measure), has_groups, backlog.oldest_unread.0.max(backlog.oldest_unsent))
         }
         Measure::HighestLag => {
-            Figure { is_lower_bound: has_unread && backlog.lag >= highest_lag, ..count(highest_lag, has_groups) }
+            let is_lower_bound = has_unread && backlog.lag.0 >= worst.value(measure);
+            Figure { is_lower_bound, ..count(worst.value(measure), has_groups) }
         }
-        Measure::FinalLag => count(backlog.lag, has_unread),
-        Measure::FinalWait => time(backlog.oldest_unread, has_unread, false),
+        Measure::FinalLag | Measure::FinalWait => count(worst.value(measure), has_unread),
         Measure::Unsent => count(backlog.unsent, has_unsent),
-        Measure::Rebalances => count(rebalances, has_rebalances),
-        Measure::NotRead => time(not_read, has_rebalances || (has_unread && is_not_read), is_not_read),
+        Measure::Rebalances => count(worst.value(measure), has_rebalances),
+        Measure::NotRead => time(
+            Duration::from_micros(worst.value(measure)),
+            has_rebalances || (has_unread && is_not_read),
+            is_not_read,
+        ),
         Measure::Recovery => time(recovery, has_recovery, is_recovering),
         Measure::SmallestIsr => count(tracker.smallest_isr.map_or(0, |(_, size)| size as u64), has_recovery),
         Measure::Sent => count(sent, false),
         Measure::FullestDisk => count(fullest, moves_data),
         Measure::EmptiestDisk => count(emptiest, moves_data && emptiest * 10 < fullest * 9),
-        Measure::ProjectedDisk => count(tracker.projected_bytes.values().copied().max().unwrap_or(0), false),
+        Measure::ProjectedDisk => count(Projection::of_fullest(&tracker.projections, 1.0), false),
         Measure::NetworkBytes => count(total.network_bytes, false),
         Measure::ZoneRate | Measure::ZoneCost => if_any(zone_rate),
     };
-    Measure::ALL.iter().map(figure).collect()
+    let mut subjects =
+        if total.end_to_end_latencies.len() > 1 { worst.subjects(last.handled_twice) } else { Vec::new() };
+    if downtime > write_pause && !scenario.has_failover() {
+        subjects.push((Measure::WritePause, format!("{down_producer} was down")));
+    }
+    (Measure::ALL.iter().map(figure).collect(), subjects)
+}
+
+/// The highest value that a group has for each measure of groups, with the name of that group.
+struct WorstGroups(Vec<(Measure, u64, Rc<str>)>);
+
+impl WorstGroups {
+    fn of(tracker: &Tracker, total: &Traffic, backlog: &Backlog) -> Self {
+        let mut all = Vec::new();
+        let mut add = |measure, value: u64, group: &str| all.push((measure, value, group.into()));
+        for (group, latencies) in &total.end_to_end_latencies {
+            for (measure, percent) in [(Measure::Latency, 99), (Measure::HighestLatency, 100)] {
+                add(measure, latencies.percentile(percent).unwrap_or_default().as_micros() as u64, group);
+            }
+        }
+        for (group, lag) in &total.lags {
+            add(Measure::HighestLag, *lag as u64, group);
+        }
+        for (name, group) in &tracker.groups {
+            add(Measure::Rebalances, group.rebalances, name);
+            let not_read = group.missed_samples * SAMPLE_INTERVAL.as_micros() as u64;
+            add(Measure::NotRead, not_read.checked_div(group.partitions.len() as u64).unwrap_or(0), name);
+        }
+        add(Measure::HighestLag, backlog.lag.0, &backlog.lag.1);
+        add(Measure::FinalLag, backlog.lag.0, &backlog.lag.1);
+        add(Measure::FinalWait, backlog.oldest_unread.0.as_micros() as u64, &backlog.oldest_unread.1);
+        let worst = |measure: &Measure| {
+            all.iter().filter(|(own, ..)| own == measure).max_by_key(|(_, value, _)| *value).cloned()
+        };
+        Self(Measure::ALL.iter().filter_map(worst).collect())
+    }
+
+    fn value(&self, measure: Measure) -> u64 {
+        self.0.iter().find(|(own, ..)| *own == measure).map_or(0, |(_, value, _)| *value)
+    }
+
+    /// For a set-up with several groups.
+    fn subjects(&self, handled_twice: u64) -> Vec<(Measure, String)> {
+        let named =
+            self.0.iter().filter(|(_, value, _)| *value > 0).map(|(measure, _, group)| (*measure, group.to_string()));
+        named.chain((handled_twice > 0).then(|| (Measure::HandledTwice, "sum of all groups".to_owned()))).collect()
+    }
+}
+
+/// The time from the step that has first put a replica out of sync until the last one was back, and whether some replica
+/// is still out of sync. An ISR can shrink long after its fault, for example with a slow disk.
+fn recovery(scenario: &Scenario, tracker: &Tracker, end: Instant) -> (Duration, bool) {
+    let Some((first, last)) = tracker.out_of_sync else { return (Duration::ZERO, false) };
+    let times = scenario.steps.iter().filter(|step| step.affects_replicas()).map(|step| tracker.origin + step.at);
+    let fault = times.take_while(|at| *at <= first).last().unwrap_or(first);
+    (end.min(last + SAMPLE_INTERVAL).since(fault), last == end)
 }
 
 pub(super) fn sum(seconds: &[Traffic]) -> Traffic {
@@ -149,12 +214,12 @@ fn add_backlog(world: &World, tracker: &Tracker, total: &mut Traffic) -> Backlog
         let lags = final_lags(cluster, side, tracker);
         for Lag { group, topic, partition, position, lag } in &lags {
             let of_group = lags.iter().filter(|other| other.group == *group).map(|other| other.lag as u64);
-            backlog.lag = backlog.lag.max(of_group.sum());
+            backlog.lag = backlog.lag.max((of_group.sum(), group.clone()));
             let end = ledger.partition(topic, *partition).filter(|_| *lag > 0).map_or(0, |log| log.high_watermark);
             let handled = ledger.handled(group, topic, *partition);
             for offset in (*position..end).filter(|offset| !handled.is_some_and(|it| it.contains(*offset))) {
                 let Some(sent_at) = first_sent_at(world, side, group, (topic, *partition), offset) else { continue };
-                backlog.oldest_unread = backlog.oldest_unread.max(world.now().since(sent_at));
+                backlog.oldest_unread = backlog.oldest_unread.max((world.now().since(sent_at), group.clone()));
                 total.add_end_to_end_latency(group, world.now().since(sent_at));
             }
         }

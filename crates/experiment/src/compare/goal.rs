@@ -5,7 +5,7 @@ use std::fmt;
 use shore_sim::settings::Unit;
 use shore_view::message::Pricing;
 
-use super::{Figure, Measure, Quantity};
+use super::{Figure, Measure, Quantity, RunResult};
 use crate::ExperimentError;
 
 /// Such as `latency.p99 <= 2s`.
@@ -57,10 +57,10 @@ impl Goal {
     }
 
     /// A figure that is unknown does not meet a goal.
-    pub(super) fn is_met_by(&self, figure: Figure, pricing: Pricing) -> bool {
+    pub(super) fn is_met_by(&self, run: &RunResult, pricing: Pricing) -> bool {
         let Ok(limit) = self.limit() else { return false };
-        let value = self.measure.scale(figure.value, pricing);
-        let is_unknown = figure.is_lower_bound || (value == 0 && self.measure.is_missing_if_zero());
+        let Figure { value, is_lower_bound, .. } = run.priced_figure(self.measure, pricing);
+        let is_unknown = is_lower_bound || (value == 0 && self.measure.is_missing_if_zero());
         !is_unknown && if self.measure.is_better_if_higher() { value >= limit } else { value <= limit }
     }
 

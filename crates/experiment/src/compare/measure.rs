@@ -1,7 +1,7 @@
 //! The figures that a run measures, with their names and their units.
 
 use serde::{Deserialize, Serialize};
-use shore_view::message::{ChartUnit, Pricing};
+use shore_view::message::ChartUnit;
 use shore_view::text;
 
 use self::Quantity::{Bytes, Count, Dollars, Time};
@@ -23,7 +23,7 @@ pub enum Quantity {
     Count,
     Time,
     Bytes,
-    /// [`Measure::scale`] gives cents.
+    /// In cents.
     Dollars,
 }
 
@@ -56,7 +56,8 @@ measures! {
     Duplicated: "written.twice", Count, "Written twice";
     HandledTwice: "handled.twice", Count, "Handled twice";
     WritePause: "without.writes", Time, "Longest time without writes";
-    ProducerDown: "producer.down", Time, "Longest downtime of a producer";
+    /// Leaves out the time in which a producer was down.
+    RunningWritePause: "without.writes.running", Time, "Longest wait of a running producer";
     ProduceLatency: "produce.latency.p99", Time, "Produce latency, p99";
     HighestProduceLatency: "produce.latency.max", Time, "Produce latency, highest";
     Latency: "latency.p99", Time, "End-to-end latency, p99";
@@ -68,7 +69,7 @@ measures! {
     Rebalances: "rebalances", Count, "Rebalances";
     /// The mean of a group's partitions.
     NotRead: "not.read", Time, "Time not read, per partition";
-    Recovery: "recovery", Time, "From the fault until all in sync";
+    Recovery: "recovery", Time, "From the first fault to all in sync";
     SmallestIsr: "isr.min", Count, "Smallest ISR";
     Sent: "sent", Count, "Records sent";
     FullestDisk: "disk.max", Bytes, "Fullest disk at the end";
@@ -77,7 +78,7 @@ measures! {
     NetworkBytes: "network", Bytes, "Bytes on the network";
     /// In bytes per second.
     ZoneRate: "zones.rate", Bytes, "Traffic between zones";
-    /// A run has the same value as for the traffic.
+    /// Until it is priced, a run has the same value as for the traffic.
     ZoneCost: "zones.cost", Dollars, "Monthly cost between zones";
 }
 
@@ -111,18 +112,14 @@ impl Measure {
         matches!(self, AnyLoss | Lost | LostTime | LostUnacknowledged | DeletedUnread | Skipped)
     }
 
+    /// Whether the figure is the longest time without writes, which is too short to matter in a healthy cluster.
+    pub(super) fn is_write_pause(self) -> bool {
+        matches!(self, Self::WritePause | Self::RunningWritePause)
+    }
+
     /// Whether the value is multiplied by the scale of the load.
     pub fn is_projection(self) -> bool {
         matches!(self, Self::ProjectedDisk | Self::ZoneRate | Self::ZoneCost)
-    }
-
-    /// The value that the table shows and that a goal limits.
-    pub fn scale(self, value: u64, pricing: Pricing) -> u64 {
-        match self {
-            Self::ZoneCost => (pricing.monthly_dollars(value as f64) * 100.0).round() as u64,
-            _ if self.is_projection() => (value as f64 * pricing.scale) as u64,
-            _ => value,
-        }
     }
 
     /// Whether the value 0 means that the run had nothing to measure.
@@ -132,16 +129,15 @@ impl Measure {
     }
 
     /// The text of a cell.
-    pub(super) fn format(self, figure: Figure, pricing: Pricing) -> String {
-        let scaled = self.scale(figure.value, pricing);
+    pub(super) fn format(self, figure: Figure) -> String {
         let text = match (self, self.quantity()) {
             _ if figure.value == 0 && self.is_missing_if_zero() => "not measured".to_owned(),
-            (Self::ZoneRate, _) => format!("{}/s", text::size(scaled)),
-            (_, Dollars) => pricing.monthly_cost(figure.value as f64),
+            (Self::ZoneRate, _) => format!("{}/s", text::size(figure.value)),
+            (_, Dollars) => text::dollars(figure.value as f64 / 100.0),
             (_, Time) if figure.value == 0 => "none".to_owned(),
-            (_, Time) => text::duration(scaled),
-            (_, Bytes) => text::size(scaled),
-            (_, Count) => text::format_number(scaled as i64),
+            (_, Time) => text::duration(figure.value),
+            (_, Bytes) => text::size(figure.value),
+            (_, Count) => text::format_number(figure.value as i64),
         };
         if figure.is_lower_bound { format!("≥ {text}") } else { text }
     }

@@ -206,7 +206,7 @@ impl Comparison {
                 let advice = "enter the settings that differ, such as acks=1, or remove one";
                 return Err(format!("the variants {one} and {other} are the same; {advice}").into());
             }
-            scenario.check_leaders()?;
+            scenario.check_names()?;
             scenario.check_deployments().map_err(in_variant)?;
             costs.push(limits.check(&scenario)?);
             scenarios.push(scenario);

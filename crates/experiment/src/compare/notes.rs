@@ -7,7 +7,7 @@ use shore_view::message::LEFT_OUT;
 
 use super::{Comparison, LETTERS, Measure};
 use crate::import::TAB_RETENTION;
-use crate::scenario::{PRODUCERS_START, SetUp, clock};
+use crate::scenario::{PRODUCERS_START, Scenario, SetUp, clock};
 
 const CHANCE: &str = "The runs of a variant differ in the placement of partitions and members, in the order of joins, \
     and in the phase of the steps against Kafka's timers.";
@@ -21,21 +21,28 @@ const ROW_NOTES: [(Measure, &str); 7] = [
          the oldest of them to the newest.",
     ),
     (
-        Measure::ProducerDown,
+        Measure::RunningWritePause,
         "A producer that is down counts as time without writes, until it is back and has an acknowledgement. It does not \
          send the records of that time later, so they have no latency.",
     ),
-    (Measure::Latency, "End-to-end latency is from the send until the slowest group has first handled the record."),
+    (
+        Measure::Latency,
+        "End-to-end latency is from the send until the slowest group has first handled the record. \
+         A p99 is that of the whole run, so a later end lowers it.",
+    ),
     (
         Measure::NotRead,
         "A partition is not read while it has no leader or no member, or while its member takes over partitions.",
     ),
-    (Measure::Recovery, "Recovery includes the downtime, and a replica is out of sync as soon as its broker is down."),
+    (
+        Measure::Recovery,
+        "A replica counts as out of sync as soon as its broker is down or isolated, before the ISR shrinks.",
+    ),
     (Measure::FullestDisk, "A disk also has the metadata log and the internal topics."),
     (
         Measure::ProjectedDisk,
-        "The projected disk is not measured: it continues the load for the retention time of each topic. It ignores \
-         retention.bytes and compaction, and leaves out topics without a retention time.",
+        "The projected disk is not measured: it continues the load until the retention time or size of each topic. \
+         It leaves out topics without either, and what compaction removes.",
     ),
 ];
 
@@ -79,6 +86,18 @@ impl Comparison {
                  Spread replicas in the Cluster menu changes that.",
                 shore_view::text::shorten(&crowded.join(", "), 80)
             ));
+        }
+        let scenarios = (0..self.played_variants().len()).filter_map(|variant| self.scenario_of(variant).ok());
+        let copying = scenarios.filter(Scenario::moves_data);
+        let (throttled, unthrottled): (Vec<_>, Vec<_>) =
+            copying.partition(|it| it.to_string().contains("throttled.rate"));
+        if !unthrottled.is_empty() {
+            warnings
+                .push("The links have no limit, so without a throttle replicas catch up faster than real ones.".into());
+        }
+        if throttled.iter().any(|scenario| scenario.stored_bytes < 100_000_000) {
+            warnings
+                .push("A throttle lets bursts of some MB pass. Store 100 MB or more before you extrapolate.".into());
         }
         if self.runs == 1 {
             warnings.push("One run has no range, so a difference can be chance.".to_owned());

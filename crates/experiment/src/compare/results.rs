@@ -3,11 +3,11 @@
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_base::SmallSort;
+use shore_base::{Collect, SmallSort};
 use shore_view::text;
 
 use super::figures::USUAL_WRITE;
-use super::{Comparison, Figure, LETTERS, Measure, RunResult};
+use super::{Comparison, Figure, LETTERS, Measure, Quantity, RunResult};
 use crate::report::{MODEL, Report};
 use crate::scenario::clock;
 
@@ -20,6 +20,8 @@ pub struct Results {
 /// One measure, with a cell for each variant. A variant without a finished run has none.
 pub struct Row {
     pub measure: Measure,
+    /// What the label does not say about these values, such as their group or their scale. Can be empty.
+    pub detail: String,
     pub cells: Vec<Option<Cell>>,
 }
 
@@ -37,6 +39,8 @@ pub struct Cell {
 /// A value in a cell, and the run that it is from.
 pub struct Entry {
     pub text: String,
+    /// With the pricing applied.
+    pub figure: Figure,
     pub run: Rc<RunResult>,
 }
 
@@ -86,24 +90,36 @@ impl Results {
 
     pub fn row(&self, comparison: &Comparison, measure: Measure) -> Row {
         let variants = 0..comparison.played_variants().len();
-        Row { measure, cells: variants.map(|variant| self.cell(comparison, variant, measure)).collect() }
+        let cells: Vec<_> = variants.map(|variant| self.cell(comparison, variant, measure)).collect();
+        let subjects = cells.iter().flatten().flat_map(|cell| &cell.median.run.subjects);
+        let mut details =
+            Vec::from_iter(subjects.filter(|(of, _)| *of == measure).map(|(_, it)| it.clone()).collect_set());
+        let scale = comparison.pricing.scale;
+        if measure.is_projection() {
+            let has_steps = !comparison.scenario.steps.is_empty();
+            details.extend(has_steps.then(|| format!("load before {}", clock(comparison.scenario.steady_until()))));
+            details.extend((scale != 1.0).then(|| format!("× {scale}")));
+        } else if scale != 1.0 && measure.quantity() == Quantity::Bytes {
+            details.push("not scaled".to_owned());
+        }
+        Row { measure, detail: details.join(", "), cells }
     }
 
     fn cell(&self, comparison: &Comparison, variant: usize, measure: Measure) -> Option<Cell> {
-        let runs = self.sorted(variant, measure);
-        let [lowest, median, highest] = [*runs.first()?, self.median(variant, measure)?, *runs.last()?];
+        let priced = |run: &Rc<RunResult>| run.priced_figure(measure, comparison.pricing);
+        let mut runs = self.sorted(variant, measure);
+        runs.small_sort_by_key(|run| priced(run).value);
+        let [lowest, median, highest] = [*runs.first()?, runs[(runs.len() - 1) / 2], *runs.last()?];
         // In a range, a time is always a number.
-        let is_usual_pause =
-            measure == Measure::WritePause && u128::from(highest.figure(measure).value) < USUAL_WRITE.as_micros();
+        let is_usual_pause = measure.is_write_pause() && u128::from(priced(highest).value) < USUAL_WRITE.as_micros();
         let entry = |run: &Rc<RunResult>| {
-            let figure = if is_usual_pause { Figure::default() } else { run.figure(measure) };
-            Entry { text: measure.format(figure, comparison.pricing), run: run.clone() }
+            let text = measure.format(if is_usual_pause { Figure::default() } else { priced(run) });
+            Entry { text, figure: priced(run), run: run.clone() }
         };
         let mut goals = comparison.goals.iter().filter(|goal| goal.measure == measure);
         Some(Cell {
-            is_none: is_usual_pause || highest.figure(measure).value == 0,
-            misses_goal: goals
-                .any(|goal| runs.iter().any(|run| !goal.is_met_by(run.figure(measure), comparison.pricing))),
+            is_none: is_usual_pause || priced(highest).value == 0,
+            misses_goal: goals.any(|goal| runs.iter().any(|run| !goal.is_met_by(run, comparison.pricing))),
             median: entry(median),
             range: Some((entry(lowest), entry(highest))).filter(|(low, high)| low.text != high.text),
         })
@@ -129,8 +145,8 @@ impl Results {
     }
 
     fn medians_differ(&self, comparison: &Comparison, measure: Measure, percent: u64) -> bool {
-        let variants = 0..comparison.played_variants().len();
-        let medians = variants.filter_map(|variant| Some(self.median(variant, measure)?.figure(measure).value));
+        let row = self.row(comparison, measure);
+        let medians = row.cells.iter().flatten().map(|cell| cell.median.figure.value);
         medians.clone().max().unwrap_or(0) / 100 * (100 - percent) > medians.min().unwrap_or(0)
     }
 
@@ -138,14 +154,13 @@ impl Results {
     pub(super) fn differs(&self, comparison: &Comparison, measure: Measure) -> bool {
         let row = self.row(comparison, measure);
         let cells = || row.cells.iter().flatten();
-        cells().any(|one| cells().any(|other| one.is_below(other, measure)))
+        cells().any(|one| cells().any(|other| one.is_below(other)))
     }
 
     /// One for each variant. Empty without goals.
     pub fn verdicts(&self, comparison: &Comparison) -> Vec<Verdict> {
-        let meets_goals = |run: &&Rc<RunResult>| {
-            comparison.goals.iter().all(|goal| goal.is_met_by(run.figure(goal.measure), comparison.pricing))
-        };
+        let meets_goals =
+            |run: &&Rc<RunResult>| comparison.goals.iter().all(|goal| goal.is_met_by(run, comparison.pricing));
         let verdict = |variant: usize| {
             let runs = self.runs.iter().filter(|run| run.variant == variant);
             let passed = runs.clone().filter(meets_goals).count() as u32;
@@ -192,8 +207,8 @@ impl Results {
         let mut warnings = comparison.warnings();
         let rows = self.table(comparison);
         if rows.iter().any(|row| self.runs.iter().any(|run| run.figure(row.measure).is_lower_bound)) {
-            let advice = "It meets no goal. A later end shows whether it is final.";
-            warnings.push(format!("A figure with ≥ was still growing at the end of its run. {advice}"));
+            let meaning = "A figure with ≥ includes a backlog or an outage that had not ended with its run";
+            warnings.push(format!("{meaning}, and meets no goal. Move the end to see the rest."));
         }
         warnings
     }
@@ -238,7 +253,7 @@ impl Results {
         head.extend(shows_overlaps.then(|| Row::OVERLAPS.to_owned()));
         let mut table = vec![head];
         for row in self.table(comparison) {
-            let mut texts = vec![row.measure.label().to_owned()];
+            let mut texts = vec![row.title()];
             texts.extend(row.cells.iter().map(cell_text));
             texts.extend(shows_overlaps.then(|| row.describe_overlaps()));
             table.push(texts);
@@ -257,7 +272,7 @@ impl Results {
         let columns = self.table(comparison);
         let setting = comparison.search.as_ref().map(|search| search.title()).unwrap_or_default();
         let mut head = vec![format!("{setting} ({})", self.caption(comparison).to_lowercase())];
-        head.extend(columns.iter().map(|column| column.measure.label().to_owned()));
+        head.extend(columns.iter().map(|column| column.title()));
         head.push("Goals".to_owned());
         let mut table = vec![head];
         for (index, (variant, verdict)) in
@@ -284,12 +299,19 @@ impl Row {
     /// The head of the column with [`Self::describe_overlaps`].
     pub const OVERLAPS: &str = "No difference shown";
 
+    /// The label with the detail.
+    fn title(&self) -> String {
+        match &*self.detail {
+            "" => self.measure.label().to_owned(),
+            detail => format!("{} ({detail})", self.measure.label()),
+        }
+    }
+
     /// The variants whose ranges overlap, such as "A and B" or "all". Empty if all differ, or if all have nothing.
     pub fn describe_overlaps(&self) -> String {
         let cells: Vec<(&str, &Cell)> =
             LETTERS.into_iter().zip(&self.cells).filter_map(|(letter, cell)| Some((letter, cell.as_ref()?))).collect();
-        let overlap =
-            |one: &Cell, other: &Cell| !one.is_below(other, self.measure) && !other.is_below(one, self.measure);
+        let overlap = |one: &Cell, other: &Cell| !one.is_below(other) && !other.is_below(one);
         // Each set of variants is a bit mask. Supersets come first, so that only the largest sets are listed.
         let members =
             |set: usize| cells.iter().enumerate().filter(move |(index, _)| set >> index & 1 == 1).map(|(_, it)| it);
@@ -320,11 +342,10 @@ impl Entry {
 
 impl Cell {
     /// Whether all its runs are below those of another cell. A lower bound can be below nothing.
-    fn is_below(&self, other: &Self, measure: Measure) -> bool {
+    fn is_below(&self, other: &Self) -> bool {
         let highest = self.range.as_ref().map_or(&self.median, |(_, highest)| highest);
         let lowest = other.range.as_ref().map_or(&other.median, |(lowest, _)| lowest);
-        let [high, low] = [highest, lowest].map(|entry| entry.run.figure(measure));
-        highest.text != lowest.text && high.value < low.value && !high.is_lower_bound
+        highest.text != lowest.text && highest.figure.value < lowest.figure.value && !highest.figure.is_lower_bound
     }
 }
 

@@ -10,8 +10,9 @@ use shore_sim::{
     Action, AdminAction, ClientAction, ClientSpec, Generator, GroupAction, ProducerSpec, Rate, SecurityAction, Side,
 };
 use shore_view::capture::ledger;
+use shore_view::message::Pricing;
 
-use super::tracker::Tracker;
+use super::tracker::{Projection, Tracker};
 use super::{Comparison, Figure, Limits, Measure, Series, chance, charts, figures};
 use crate::ExperimentError;
 use crate::import::TAB_RETENTION;
@@ -20,6 +21,8 @@ use crate::scenario::{PRODUCERS_START, Scenario, Step};
 
 /// 2026-01-01. Timestamps affect the sizes of batches, so every run begins at the same time.
 const WALL: WallTime = WallTime::from_millis(1_767_225_600_000);
+/// A world continues its start script when an action has had no result for this long.
+const MAX_SET_UP_TIME: Duration = Duration::from_secs(30);
 /// The topic with the stored data of a scenario, and its producer. No group reads it.
 pub(super) const STORED_DATA: &str = "stored-data";
 const STORED_RECORD_BYTES: u32 = 100_000;
@@ -35,6 +38,10 @@ pub struct RunResult {
     pub number: u32,
     /// In the order of [`Measure::ALL`].
     pub figures: Vec<Figure>,
+    /// What a figure is about, such as the slowest of several groups.
+    pub subjects: Vec<(Measure, String)>,
+    /// The replicas of each broker of the first cluster.
+    projections: Vec<Vec<Projection>>,
     /// The bytes of each broker of the first cluster, at the end.
     pub disk_bytes: Vec<u64>,
     /// Empty in a search, whose charts are not over time.
@@ -47,6 +54,18 @@ pub struct RunResult {
 impl RunResult {
     pub fn figure(&self, measure: Measure) -> Figure {
         self.figures[measure as usize]
+    }
+
+    /// The figure as the table shows it: a projection is scaled, and a cost is in cents.
+    pub fn priced_figure(&self, measure: Measure, pricing: Pricing) -> Figure {
+        let figure = self.figure(measure);
+        let value = match measure {
+            Measure::ZoneRate => (figure.value as f64 * pricing.scale) as u64,
+            Measure::ZoneCost => (pricing.monthly_dollars(figure.value as f64) * 100.0).round() as u64,
+            Measure::ProjectedDisk => Projection::of_fullest(&self.projections, pricing.scale),
+            _ => figure.value,
+        };
+        Figure { value, ..figure }
     }
 
     /// How far the clock of the recording is ahead of the scenario.
@@ -101,6 +120,11 @@ fn play(
     }
 
     let ready_at = runner.world.now();
+    if ready_at > Instant::ZERO + MAX_SET_UP_TIME {
+        return Err(
+            "the set-up fails: one of its requests gets no response; check the brokers that it names".to_owned()
+        );
+    }
     let mut lead = Duration::from_secs(ready_at.since(Instant::ZERO).as_secs()) + chance::draw_delay(&scenario, seed);
     if stored_records > 0 {
         lead += Duration::from_secs(stored_records / STORED_RECORDS_PER_SECOND) + THROTTLE_WINDOW;
@@ -132,10 +156,13 @@ fn play(
         ));
     }
     let traffic = tracker.traffic_by_second(world);
+    let (figures, subjects) = figures::read(world, &scenario, &tracker, &traffic);
     Ok(RunResult {
         variant: 0,
         number: seed,
-        figures: figures::read(world, &scenario, &tracker, &traffic),
+        figures,
+        subjects,
+        projections: tracker.projections.clone(),
         disk_bytes: tracker.last_second().disk_bytes.clone(),
         series: charts::series(&scenario, &tracker.seconds, &traffic),
         lead_seconds: lead.as_secs(),

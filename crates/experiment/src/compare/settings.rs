@@ -4,13 +4,15 @@
 
 use std::num::NonZeroU64;
 
+use shore_base::NodeId;
 use shore_broker::{
     RACK_AWARE_SELECTOR, SELECTOR_CONFIG, is_valid_broker_config, is_valid_topic_config, used_broker_configs,
     used_topic_configs,
 };
 use shore_sim::settings::{Kind, SETTINGS, Setting, Unit};
 use shore_sim::{
-    Action, AdminAction, ClientSpec, ClusterAction, ConsumerSpec, GroupAction, GroupProtocol, ProducerSpec, Value,
+    Action, AdminAction, ClientSpec, ClusterAction, ConsumerSpec, GroupAction, GroupProtocol, NodeAction, ProducerSpec,
+    Value,
 };
 use shore_streams::Values;
 use shore_view::text;
@@ -247,22 +249,31 @@ impl Assignment {
     }
 
     fn set_brokers(&self, set_up: &mut SetUp) -> Result<(), String> {
-        if !set_up.racks().is_empty() {
-            return Err(self.invalid("the brokers have racks; change their number on the stage"));
-        }
         let brokers = self.number(MAX_BROKERS)?;
-        if brokers != set_up.brokers {
-            let topics: Vec<_> =
-                set_up.topics().map(|(name, count, replicas)| (name.to_owned(), count, replicas)).collect();
-            for (name, partitions, replicas) in topics {
-                place_again(set_up, &name, partitions, replicas);
-            }
-            // A request to a broker that does not exist would delay the set-up until it times out.
-            set_up.actions.retain(|action| {
-                !matches!(action, Action::Admin(AdminAction::ConfigureBrokers { broker: Some(id), .. }) if *id > brokers)
-            });
-            set_up.brokers = brokers;
+        let racks: Vec<String> = set_up.racks().into_iter().map(str::to_owned).collect();
+        if racks.len() > brokers as usize {
+            return Err(self.invalid(format!("{} zones need as many brokers", racks.len())));
         }
+        let topics: Vec<_> =
+            set_up.topics().map(|(name, count, replicas)| (name.to_owned(), count, replicas)).collect();
+        for (name, partitions, replicas) in topics {
+            place_again(set_up, &name, partitions, replicas);
+        }
+        if brokers == set_up.brokers {
+            return Ok(());
+        }
+        // The brokers take turns among the zones.
+        let sets_rack = |action: &Action| matches!(action, Action::Node(_, NodeAction::SetRack { .. }));
+        let first = set_up.actions.iter().position(sets_rack).unwrap_or(0);
+        set_up.actions.retain(|action| !sets_rack(action));
+        let set_rack =
+            |(id, rack): (i32, &String)| Action::Node(NodeId(id), NodeAction::SetRack { rack: Some(rack.clone()) });
+        set_up.actions.splice(first..first, (1..=brokers).zip(racks.iter().cycle()).map(set_rack));
+        // A request to a broker that does not exist would delay the set-up until it times out.
+        set_up.actions.retain(|action| {
+            !matches!(action, Action::Admin(AdminAction::ConfigureBrokers { broker: Some(id), .. }) if *id > brokers)
+        });
+        set_up.brokers = brokers;
         Ok(())
     }
 

@@ -5,11 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::rc::Rc;
 
-use shore_base::{Collect, Duration, Instant, NodeId, SmallMap};
+use serde::{Deserialize, Serialize};
+use shore_base::{Collect, Duration, Instant, SmallMap};
 use shore_broker::Node;
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::group::{GroupEvent, StateName};
 use shore_ledger::{Counts, Traffic};
+use shore_sim::snapshot::{NodeSnapshot, NodeState};
 use shore_sim::{Action, ActorEvent, ActorId, ClientSpec, Event, EventKind, Side, World};
 use shore_view::capture::clusters::failover_losses;
 use shore_view::capture::ledger;
@@ -31,19 +33,19 @@ pub(super) struct Tracker<'a> {
     pub seconds: Vec<Second>,
     /// The groups of the simulated clients.
     pub groups: BTreeMap<String, Group>,
-    /// The longest time from the kill of a producer until its successor's first acknowledgement.
-    pub producer_outages: Outages,
-    /// The longest time in which some replica was out of sync.
-    pub replica_outages: Outages,
+    /// The longest time from the kill of a producer until its successor's first acknowledgement, and its name.
+    longest_downtime: (Duration, String),
+    /// The first and the last sample in which some replica was out of sync.
+    pub out_of_sync: Option<(Instant, Instant)>,
     /// Of the partitions with a replica that was out of sync, or else of all.
     pub smallest_isr: Option<(bool, usize)>,
-    /// The bytes of each broker, if the steady load continued for the retention time.
-    pub projected_bytes: SmallMap<i32, u64>,
+    /// The replicas of each broker of the first cluster.
+    pub projections: Vec<Vec<Projection>>,
     samples: u64,
     current: Second,
     producers: Vec<Producer>,
-    /// The topic of each producer that is down, and when it was killed.
-    down_producers: Vec<(String, Instant)>,
+    /// Each with the time at which it was killed, oldest first.
+    down_producers: Vec<(Producer, Instant)>,
     readings: Vec<Reading>,
     steady: Range<Instant>,
     /// The bytes that each partition of the first cluster has got in the `steady` period.
@@ -77,11 +79,12 @@ pub(super) struct Group {
     pub is_missing_partitions: bool,
 }
 
-#[derive(Clone, Copy, Default)]
-pub(super) struct Outages {
-    longest: Duration,
-    /// The start of the oldest outage that has not ended.
-    since: Option<Instant>,
+/// The size of a replica, if the steady load continued for its retention time.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct Projection {
+    bytes: u64,
+    /// Its `retention.bytes`.
+    limit: u64,
 }
 
 struct Producer {
@@ -105,10 +108,11 @@ struct Reading {
     offsets: Range<i64>,
 }
 
-impl Outages {
-    /// The longest outage, and whether one continues.
-    pub fn longest(self, now: Instant) -> (Duration, bool) {
-        (self.longest.max(now.since(self.since.unwrap_or(now))), self.since.is_some())
+impl Projection {
+    /// The bytes of the fullest broker, with the load multiplied by `scale`.
+    pub fn of_fullest(brokers: &[Vec<Self>], scale: f64) -> u64 {
+        let size = |replica: &Self| replica.limit.min((replica.bytes as f64 * scale) as u64);
+        brokers.iter().map(|replicas| replicas.iter().map(size).fold(0, u64::saturating_add)).max().unwrap_or(0)
     }
 }
 
@@ -163,10 +167,10 @@ impl<'a> Tracker<'a> {
             problem: None,
             seconds: Vec::new(),
             groups: groups.map(|name| (name, Group::default())).collect_map(),
-            producer_outages: Outages::default(),
-            replica_outages: Outages::default(),
+            longest_downtime: Default::default(),
+            out_of_sync: None,
             smallest_isr: None,
-            projected_bytes: SmallMap::new(),
+            projections: Vec::new(),
             samples: 0,
             current: Second::default(),
             producers: Vec::new(),
@@ -181,6 +185,15 @@ impl<'a> Tracker<'a> {
 
     pub fn last_second(&self) -> &Second {
         self.seconds.last().expect("a scenario ends after the start of its producers")
+    }
+
+    /// The longest downtime of a producer, its name, and whether some producer is still down.
+    pub fn downtime(&self, now: Instant) -> (Duration, &str, bool) {
+        let (longest, name) = &self.longest_downtime;
+        match self.down_producers.first() {
+            Some((down, since)) if now.since(*since) > *longest => (now.since(*since), &down.name, true),
+            down => (*longest, name, down.is_some()),
+        }
     }
 
     /// The traffic of both clusters, for each of [`Self::seconds`].
@@ -238,7 +251,7 @@ impl<'a> Tracker<'a> {
             }
             EventKind::Acted(action) if let Some(name) = action.killed_actor() => {
                 for killed in self.producers.extract_if(.., |it| it.actor.0 == side && it.name == name) {
-                    self.down_producers.extend((killed.remaining > 0).then_some((killed.topic, at)));
+                    self.down_producers.extend((killed.remaining > 0).then_some((killed, at)));
                 }
             }
             EventKind::Node { event, .. } if at >= self.steady.start => self.handle_node_event(side, at, event),
@@ -259,10 +272,13 @@ impl<'a> Tracker<'a> {
             // A failover can rename a producer, so the successor is the next new producer for the same topic.
             (ActorEvent::Acknowledged { .. }, Some(producer)) if !producer.has_acknowledged => {
                 producer.has_acknowledged = true;
-                let is_predecessor =
-                    |(topic, since): &mut (String, Instant)| *topic == producer.topic && *since <= producer.added_at;
-                if let Some((_, since)) = self.down_producers.extract_if(.., is_predecessor).next() {
-                    self.producer_outages.longest = self.producer_outages.longest.max(at.since(since));
+                let is_predecessor = |(down, since): &mut (Producer, Instant)| {
+                    down.topic == producer.topic && *since <= producer.added_at
+                };
+                if let Some((down, since)) = self.down_producers.extract_if(.., is_predecessor).next()
+                    && at.since(since) > self.longest_downtime.0
+                {
+                    self.longest_downtime = (at.since(since), down.name);
                 }
             }
             (ActorEvent::Consumed { topic, partition, records }, _) => {
@@ -335,18 +351,21 @@ impl<'a> Tracker<'a> {
         }
     }
 
-    /// The ISR keeps a broker that has died until its session expires. Here it is out of sync at once.
+    /// The ISR keeps a broker that is dead or isolated until its session expires. Here it is out of sync at once.
     fn sample_replicas(&mut self, world: &World) {
         let mut under_replicated = 0;
         for (_, cluster) in world.sides().filter(|(side, _)| is_serving(world, *side)) {
-            let ready: Vec<NodeId> = cluster.ready_brokers().collect();
+            let nodes = cluster.node_snapshots();
+            let is_available =
+                |node: &&NodeSnapshot| node.state == NodeState::Ready && 2 * node.cut_off.len() < nodes.len();
+            let available: Vec<i32> = nodes.iter().filter(is_available).map(|node| node.id.0).collect();
             let newest = newest_metadata(cluster);
             let ledger = ledger(cluster);
             for topic in ledger.topics() {
                 for partition in ledger.partitions_of(topic) {
                     let (in_sync, replicas) = match newest.map(|node| node.partition(topic, partition)) {
                         Some(Some(it)) => {
-                            (it.isr.iter().filter(|id| ready.contains(&NodeId(**id))).count(), it.replicas.len())
+                            (it.isr.iter().filter(|id| available.contains(id)).count(), it.replicas.len())
                         }
                         Some(None) => continue,
                         None => (0, 1),
@@ -358,9 +377,9 @@ impl<'a> Tracker<'a> {
             }
         }
         self.current.under_replicated = self.current.under_replicated.max(under_replicated);
-        let outages = &mut self.replica_outages;
-        (outages.longest, _) = outages.longest(world.now());
-        outages.since = (under_replicated > 0).then(|| outages.since.unwrap_or(world.now()));
+        if under_replicated > 0 {
+            self.out_of_sync = Some((self.out_of_sync.map_or(world.now(), |(first, _)| first), world.now()));
+        }
     }
 
     fn finish_second(&mut self, world: &World) -> Result<(), String> {
@@ -379,7 +398,6 @@ impl<'a> Tracker<'a> {
             disk_bytes: brokers.map(|(_, files)| files.size_bytes()).collect(),
             ..std::mem::take(&mut self.current)
         });
-        self.producer_outages.since = self.down_producers.first().map(|(_, since)| *since);
         if let Some(node) = newest_metadata(world).filter(|_| world.now() >= self.steady.end) {
             self.project_disks(node);
         }
@@ -389,13 +407,18 @@ impl<'a> Tracker<'a> {
 
     fn project_disks(&mut self, node: &Node) {
         let steady_millis = self.steady.end.since(self.steady.start).as_millis() as u64;
-        self.projected_bytes = SmallMap::new();
+        self.projections = vec![Vec::new(); self.last_second().disk_bytes.len()];
         let mut retentions = SmallMap::new();
         for ((topic, partition), bytes) in &self.steady_bytes {
-            let retention = *retentions.entry(topic).or_insert_with(|| retention_millis(node, topic));
-            let projected = bytes.saturating_mul(retention) / steady_millis;
+            let projection = match *retentions.entry(topic).or_insert_with(|| read_retention(node, topic)) {
+                [None, None] => continue,
+                [millis, limit] => Projection {
+                    bytes: millis.map_or(u64::MAX, |millis| bytes.saturating_mul(millis) / steady_millis),
+                    limit: limit.unwrap_or(u64::MAX),
+                },
+            };
             for broker in node.partition(topic, *partition).iter().flat_map(|record| &record.replicas) {
-                *self.projected_bytes.entry(*broker).or_default() += projected;
+                self.projections[*broker as usize - 1].push(projection);
             }
         }
     }
@@ -411,9 +434,10 @@ fn newest_metadata(cluster: &World) -> Option<&Node> {
     cluster.ready_brokers().filter_map(|id| cluster.node(id)).max_by_key(|node| node.metadata_end())
 }
 
-/// 0 for a topic that deletes no records by their age.
-fn retention_millis(node: &Node, topic: &str) -> u64 {
+/// The `retention.ms` and the `retention.bytes` of a topic, if they are limited and delete its records.
+fn read_retention(node: &Node, topic: &str) -> [Option<u64>; 2] {
     let configs = node.topic_configs(Some(topic));
     let value = |name: &str| configs.iter().find(|config| config.name == name).map_or("", |config| &config.value);
-    if value("cleanup.policy").contains("delete") { value("retention.ms").parse().unwrap_or(0) } else { 0 }
+    ["retention.ms", "retention.bytes"]
+        .map(|name| value(name).parse().ok().filter(|_| value("cleanup.policy").contains("delete")))
 }

@@ -191,6 +191,7 @@ impl Import {
 
     fn add_topics(&mut self, described: &Described, placements: Vec<Vec<Replicas>>, retention: u64) {
         let mut dropped: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        let mut with_size_limit = Vec::new();
         for ((name, topic), assignment) in described.topics.iter().zip(placements) {
             let mut config = BTreeMap::new();
             for (key, value) in &topic.configs {
@@ -198,6 +199,7 @@ impl Import {
                 let is_used = used_topic_configs().any(|used| used == key) && !key.ends_with("throttled.replicas");
                 // The broker's defaults replace the sizes, and the notes say so.
                 if key == "segment.bytes" || (key == "retention.bytes" && !is_smaller) {
+                    with_size_limit.extend((key == "retention.bytes" && value != "-1").then(|| name.clone()));
                     continue;
                 } else if is_used && is_valid_topic_config(key, value) {
                     config.insert(key.clone(), value.clone());
@@ -211,6 +213,8 @@ impl Import {
                 AdminAction::CreateTopic { name: name.clone(), partitions: -1, replication: -1, assignment, config };
             self.set_up.actions.push(Action::Admin(create));
         }
+        let title = "`retention.bytes`, which exceeds a tab. For a disk projection, set it in the variants. Topics";
+        self.leave_out(title, with_size_limit);
         for (key, topics) in dropped {
             self.leave_out(&format!("`{}`, which is not simulated, of", key.replace('`', "'")), topics);
         }

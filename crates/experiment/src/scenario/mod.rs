@@ -19,7 +19,7 @@ use std::fmt::{self, Write};
 
 use shore_base::Duration;
 use shore_sim::settings::Unit;
-use shore_sim::{Action, AdminAction, ClusterAction, NodeAction, Value, parse_script};
+use shore_sim::{Action, AdminAction, ClusterAction, NodeAction, Value, ZoneAction, parse_script};
 use shore_view::text;
 
 pub use self::cluster_settings::ClusterSettings;
@@ -70,7 +70,8 @@ impl Scenario {
         let mut scenario = Self { set_up, stored_bytes, steps: Vec::new(), end };
         for line in comments(text, "Step") {
             let (at, action) = line.split_once(' ').unwrap_or((line, ""));
-            scenario.insert(Step::new(Duration::parse(at).map_err(String::from)?, action)?);
+            let step = Duration::parse(at).map_err(String::from).and_then(|at| Ok(Step::new(at, action)?));
+            scenario.insert(step.map_err(|error| format!("in the step \"{line}\", {error}"))?);
         }
         Ok(scenario)
     }
@@ -155,11 +156,18 @@ impl Scenario {
         }
     }
 
-    /// Refuses a step that names the leader of an unknown partition. Only a run shows what other steps create.
-    pub(crate) fn check_leaders(&self) -> Result<(), String> {
-        for step in self.steps.iter().take_while(|step| !matches!(step.action(), Action::Admin(_))) {
+    /// Refuses a step that names an unknown zone or partition. Only a run shows what other steps create.
+    pub(crate) fn check_names(&self) -> Result<(), String> {
+        let creates_names = |step: &&Step| {
+            matches!(step.action(), Action::Admin(_) | Action::Zone(ZoneAction::Set { .. }))
+                || step.text().contains("rack")
+        };
+        for step in self.steps.iter().take_while(|step| !creates_names(step)) {
             let Some(cluster) = self.set_up.cluster_of(&step.addressed_action()) else { continue };
             let has_mirror_maker = self.set_up.mirror_properties().is_some();
+            if let Some(zone) = step.action().fields().get("zone").filter(|zone| !cluster.zones().contains(&&***zone)) {
+                return Err(format!("the step at {} names {zone}, which is not a zone", clock(step.at)));
+            }
             for name in step.leaders() {
                 let (topic, index) = step::split_partition(name).unwrap_or_default();
                 let partitions = cluster.topics().find(|(known, ..)| *known == topic).map(|(_, count, _)| count);

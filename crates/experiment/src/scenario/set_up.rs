@@ -285,6 +285,10 @@ impl SetUp {
             if let Some(millis @ 0..) = config.get("retention.ms").and_then(|millis| millis.parse().ok()) {
                 about += &format!(", kept for {}", text::time_span(millis));
             }
+            if let Some(bytes) = config.get("retention.bytes").and_then(|bytes| bytes.parse().ok()) {
+                about += &format!(", up to {} per partition", text::size(bytes));
+            }
+            about.extend(config.get("cleanup.policy").filter(|it| it.contains("compact")).map(|_| ", compacted"));
             rows.push((name.to_owned(), about));
         }
         let has_one_topic = self.topics().count() == 1;
@@ -305,6 +309,8 @@ impl SetUp {
             about.extend((millis > 0.0).then(|| format!(", {millis} ms per record")));
             let takeover = text::time_span(spec.takeover.as_millis() as i64);
             about.extend((!spec.takeover.is_zero()).then(|| format!(", {takeover} to take over a partition")));
+            let timeout = text::time_span(spec.session_timeout.as_millis() as i64);
+            about.extend(spec.has_field("session-timeout").then(|| format!(", sessions of {timeout}")));
             about.extend((spec.protocol != GroupProtocol::Classic).then(|| format!(", {} protocol", spec.protocol)));
             rows.push((spec.group, about));
         }

@@ -109,6 +109,18 @@ impl Step {
         )
     }
 
+    /// Whether the step can put a replica out of sync.
+    pub(crate) fn affects_replicas(&self) -> bool {
+        matches!(
+            self.action(),
+            Action::Node(..)
+                | Action::Link(_)
+                | Action::Zone(_)
+                | Action::RollingRestart(_)
+                | Action::Admin(AdminAction::Reassign { .. } | AdminAction::SpreadPartitions)
+        )
+    }
+
     pub(crate) fn fails_over(&self) -> bool {
         matches!(self.action(), Action::Cluster(ClusterAction::FailOver { .. }))
     }

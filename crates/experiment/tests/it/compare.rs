@@ -2,7 +2,9 @@
 
 use std::rc::Rc;
 
-use shore_experiment::compare::{Comparison, Figure, Limits, Measure, Results, RunResult, Variant, completions, run};
+use shore_experiment::compare::{
+    Comparison, Figure, Limits, Measure, Quantity, Results, RunResult, Variant, completions, run,
+};
 use shore_experiment::report::Report;
 use shore_experiment::scenario::Scenario;
 use shore_experiment::scenario::SetUp;
@@ -137,6 +139,39 @@ fn a_search_names_the_smallest_value_that_meets_the_goals_in_every_run() {
 }
 
 #[test]
+fn steps_have_the_effects_that_arithmetic_predicts() {
+    use Measure::{
+        EmptiestDisk, HighestLatency, NotRead, ProjectedDisk, Recovery, RunningWritePause, Sent, WritePause,
+    };
+    let second_producer = "add-producer name=app topic=orders rate=5";
+    let restart_of_shop = "# Step: 12002ms vanish actor=shop\n# Step: 20002ms add-producer name=shop topic=orders";
+    // A range of each figure, with times in milliseconds.
+    for (comments, measure, expected) in [
+        // 15 records/s for 20 s, and 4 times as many again for 5 s.
+        ("# Step: 12s scale-load factor=5 duration=5s", Sent, 600..607),
+        // The other member notices within 3 s. It then loads all 3 partitions, because the rebalance is eager.
+        ("# Variant: time.per.takeover.ms=2s\n# Step: 17s stop actor=billing-1", NotRead, 6_000..8_100),
+        ("# Variant: time.per.record.ms=60, partitions=1", HighestLatency, 120..200),
+        // 4 brokers share the 3 times 8 MB.
+        ("# Stored: 8MB\n# Step: 11s add-broker\n# Step: 15s spread-partitions", EmptiestDisk, 4_000_000..7_000_000),
+        // The controller has not fenced the broker when it is back.
+        ("# Step: 12s isolate of=1\n# Step: 17s reconnect of=1", Recovery, 5_000..5_500),
+        ("# Step: 11s rolling-restart downtime=2s", Recovery, 6_000..18_000),
+        // The producer has records in flight when it is killed.
+        (restart_of_shop, WritePause, 8_000..8_100),
+        (restart_of_shop, RunningWritePause, 0..250),
+        ("# Variant: retention.bytes=1MB", ProjectedDisk, 3_000_000..3_000_001),
+        // Each broker has 15 records/s of 1,000 bytes and their overhead, for an hour.
+        ("# Variant: record.size=1000, retention.ms=1h", ProjectedDisk, 54_000_000..60_000_000),
+    ] {
+        let comparison = Comparison::parse(&format!("{comments}\n# End: 30s\n{SET_UP}{second_producer}")).unwrap();
+        let value = run(&comparison, (0, 1), Limits::Tab, &mut |_| {}).unwrap().figure(measure).value;
+        let value = if measure.quantity() == Quantity::Time { value / 1_000 } else { value };
+        assert!(expected.contains(&value), "{comments}: {value}");
+    }
+}
+
+#[test]
 fn the_seeds_vary_the_phase_of_a_fault() {
     let steps = "# Variant: session.timeout.ms=6000\n# Runs: 3\n# Step: 12s vanish actor=billing-1\n# End: 25s";
     let runs = play(&comparison(steps)).runs;
@@ -146,11 +181,11 @@ fn the_seeds_vary_the_phase_of_a_fault() {
 
 #[test]
 fn rows_appear_only_if_the_scenario_makes_them_matter() {
-    use Measure::{FullestDisk, ProducerDown, ProjectedDisk, Rebalances, Recovery, Unsent};
-    let optional = [ProducerDown, Unsent, Rebalances, Recovery, FullestDisk, ProjectedDisk, Measure::FinalWait];
+    use Measure::{FullestDisk, ProjectedDisk, Rebalances, Recovery, RunningWritePause, Unsent};
+    let optional = [RunningWritePause, Unsent, Rebalances, Recovery, FullestDisk, ProjectedDisk, Measure::FinalWait];
     for (comments, expected) in [
         ("", &[][..]),
-        ("# Step: 11s vanish actor=shop", &[ProducerDown]),
+        ("# Step: 11s vanish actor=shop", &[RunningWritePause]),
         ("# Step: 11s stop actor=billing-1", &[Rebalances]),
         ("# Step: 11s kill-node node=leader:orders-0", &[Unsent, Recovery]),
         ("# Step: 11s add-broker", &[FullestDisk]),
@@ -161,6 +196,31 @@ fn rows_appear_only_if_the_scenario_makes_them_matter() {
         rows.retain(|row| optional.contains(row));
         assert_eq!(rows, expected, "{comments}");
     }
+}
+
+#[test]
+fn a_row_says_what_its_values_are_about() {
+    let steps = "# Runs: 1\n# Pricing: 0.02 100\n# Step: 15s vanish actor=shop\n# End: 18s";
+    let comparison =
+        Comparison::parse(&format!("{steps}\n{SET_UP}add-consumer group=slow topics=orders pace=5")).unwrap();
+    let results = play(&comparison);
+    for (measure, expected) in [
+        (Measure::Latency, "slow"),
+        (Measure::WritePause, "shop was down"),
+        (Measure::ProjectedDisk, "load before 0:15, × 100"),
+        (Measure::NetworkBytes, "not scaled"),
+        (Measure::Lost, ""),
+    ] {
+        assert_eq!(results.row(&comparison, measure).detail, expected);
+    }
+}
+
+#[test]
+fn another_number_of_brokers_is_spread_over_the_zones() {
+    let racks = "set-rack node=1 rack=a\nset-rack node=2 rack=a\nset-rack node=3 rack=b";
+    let comparison = Comparison::parse(&format!("# Variant: brokers=2\nshore-script 1\n{racks}")).unwrap();
+    let script = comparison.scenario_of(0).unwrap().set_up.script();
+    assert_eq!(script, "shore-script 1\n@0s set-rack node=1 rack=a\n@0s set-rack node=2 rack=b\n");
 }
 
 #[test]
@@ -188,6 +248,7 @@ fn a_comparison_that_cannot_run_is_refused() {
         ("# Variant: acks=1\n# Step: 100s kill-node node=1", "the step at 1:40"),
         ("# Variant: acks=1\n# End: 1000s\n# Step: 20s set-rate actor=shop rate=5000", "a tab can count 1,000,000"),
         ("# End: 1000s\n# Step: 20s scale-load factor=200 duration=900s", "a run has 1,800,900 records"),
+        ("# Step: 20s kill-zone zone=a", "names a, which is not a zone"),
         ("# Stored: 400MB", "a tab holds 1.0 GB"),
         ("# Search: partitions from 1 to 5", "needs a goal"),
         ("# Goal: lost <= 0\n# Search: partitions from 5 to 1", "from a smaller value"),
@@ -232,7 +293,7 @@ fn a_time_per_record_is_described_as_it_was_entered() {
     for millis in ["0.3", "7", "12.5", "15", "35", "700", "7000"] {
         let scenario = comparison(&format!("# Variant: time.per.record.ms={millis}")).scenario_of(0).unwrap();
         let (_, about) = scenario.set_up.describe().pop().unwrap();
-        assert_eq!(about, format!("2 members, {millis} ms per record"));
+        assert_eq!(about, format!("2 members, {millis} ms per record, sessions of 45 s"));
     }
 }
 
@@ -440,5 +501,5 @@ fn a_set_up_whose_request_times_out_is_refused() {
     let set_up = "create-topic name=t\nconfigure-brokers broker=9 config.message.max.bytes=9000\nadd-producer topic=t";
     let comparison = Comparison::parse(&format!("# Variant:\nshore-script 1\n{set_up}")).unwrap();
     let error = run(&comparison, (0, 1), Limits::Tab, &mut |_| {}).expect_err("broker 9 does not respond").to_string();
-    assert!(error.contains("the set-up fails: timed out"), "{error}");
+    assert!(error.contains("gets no response"), "{error}");
 }

@@ -17,8 +17,8 @@ use shore_view::message::{Delta, Details, ErrorText, FromCluster, Query, Streams
 
 pub use self::challenge::{ChallengeUpdate, Solution};
 pub use self::project::{
-    EditorEntries, NewProject, Origin, ProjectCommand, ProjectDetails, ProjectUpdate, RunChoice, RunScenario,
-    SavedComparison, SavedResults,
+    ComparisonSelection, EditorEntries, NewProject, Origin, ProjectCommand, ProjectDetails, ProjectUpdate, RunChoice,
+    RunScenario, SavedComparison, SavedResults,
 };
 pub use self::runs::{Job, RunUpdate};
 

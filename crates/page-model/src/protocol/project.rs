@@ -95,10 +95,20 @@ pub struct SavedComparison {
     pub text: Rc<str>,
     /// Its set-up is not that of the stage.
     pub has_own_set_up: bool,
-    /// The Compare view shows it, so a reload returns to it.
-    pub is_shown: bool,
+    pub selection: ComparisonSelection,
     /// An encoded [`SavedResults`], which another version may not be able to read.
     pub results: Vec<u8>,
+}
+
+/// Whether a reload returns to a comparison. The first two are encoded like the `bool` of earlier versions.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ComparisonSelection {
+    #[default]
+    Other,
+    /// The Compare view is open, and shows it.
+    Shown,
+    /// The Compare view will show it when it is opened.
+    Current,
 }
 
 /// The version that has played a comparison, the text of that comparison, and its results.

@@ -7,7 +7,7 @@ use shore_experiment::scenario::Scenario;
 use shore_sim::{Action, ClientAction, GroupAction};
 use shore_view::message::{Pricing, decode, encode};
 
-use crate::protocol::{RunScenario, RunUpdate, SavedComparison, SavedResults};
+use crate::protocol::{ComparisonSelection, RunScenario, RunUpdate, SavedComparison, SavedResults};
 
 /// The comparisons of a project.
 #[derive(Clone, Debug, Default)]
@@ -117,7 +117,10 @@ impl CompareState {
     pub(super) fn restore(&mut self, saved: &[(u32, SavedComparison)]) {
         self.revision += 1;
         self.entries.extend(saved.iter().filter_map(|(id, saved)| CompareEntry::restore(*id, saved)).map(Rc::new));
-        let shown = saved.iter().filter(|(id, _)| self.entry(*id).is_some()).max_by_key(|(id, it)| (it.is_shown, *id));
+        let shown = saved
+            .iter()
+            .filter(|(id, _)| self.entry(*id).is_some())
+            .max_by_key(|(id, it)| (it.selection != ComparisonSelection::Other, *id));
         self.current = shown.map_or(0, |(id, _)| *id);
     }
 
@@ -187,7 +190,8 @@ impl CompareState {
         }
         self.change(self.current, |entry| {
             if let Some(played) = entry.played.as_mut().map(Rc::make_mut) {
-                if played.has_same_runs(&edited) {
+                // A limit that is being typed must not turn the verdicts around.
+                if played.has_same_runs(&edited) && edited.goals.iter().all(|goal| goal.limit().is_ok()) {
                     *played = Comparison { runs: played.runs, ..edited.clone() };
                 }
                 played.name.clone_from(&edited.name);
@@ -311,14 +315,14 @@ impl CompareEntry {
     }
 
     /// What the project stores.
-    pub fn to_saved(&self, is_shown: bool) -> SavedComparison {
+    pub fn to_saved(&self, selection: ComparisonSelection) -> SavedComparison {
         let encode_results = |played: &Rc<Comparison>| {
             encode::<SavedResults>(&(self.played_version, played.to_string().into(), Results::clone(&self.results)))
         };
         SavedComparison {
             text: self.comparison.to_string().into(),
             has_own_set_up: self.has_own_set_up,
-            is_shown,
+            selection,
             results: self.played.as_ref().map(encode_results).unwrap_or_default(),
         }
     }

@@ -51,7 +51,7 @@ pub use self::source::Source;
 pub use self::terminals::{Menu, TerminalMsg, Terminals};
 pub use self::topic_choice::{Excerpt, TopicChoice, shared_prefix};
 pub use self::view::{View, ViewChoice};
-use crate::protocol::{FromWorker, LessonProgress, ProjectUpdate, SavedComparison, StartError};
+use crate::protocol::{ComparisonSelection, FromWorker, LessonProgress, ProjectUpdate, SavedComparison, StartError};
 use shore_view::examples::Example;
 use shore_view::message::{
     Delta, EventEntry, Evidence, Exchange, LIVE_LOG_LENGTH, LOG_LENGTH, OutcomeFilter, Pricing, Screen, Subject,
@@ -386,7 +386,7 @@ impl App {
     fn restore_comparisons(&mut self, saved: &[(u32, SavedComparison)]) {
         if !saved.is_empty() && self.compare.entries.is_empty() && self.compare.deleted.is_empty() {
             Rc::make_mut(&mut self.compare).restore(saved);
-            if saved.iter().any(|(_, saved)| saved.is_shown) {
+            if saved.iter().any(|(_, saved)| saved.selection == ComparisonSelection::Shown) {
                 self.view_choice.choose(View::Compare);
             }
         }

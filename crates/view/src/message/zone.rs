@@ -93,10 +93,7 @@ impl Pricing {
 
     /// Such as `$1,555` or `$3.11`.
     pub fn monthly_cost(self, bytes_per_second: f64) -> String {
-        match self.monthly_dollars(bytes_per_second) {
-            dollars @ ..100.0 => format!("${dollars:.2}"),
-            dollars => format!("${}", text::format_number(dollars.round() as i64)),
-        }
+        text::dollars(self.monthly_dollars(bytes_per_second))
     }
 
     /// What a reader must know about a cost.

@@ -114,9 +114,13 @@ fn find_contradictions(run: &RunResult) -> Vec<String> {
         let has_backlog = figure(FinalWait) > peak || run.figure(measure).is_lower_bound;
         (figure(measure) <= peak * 1.03 || has_backlog) && peak <= figure(highest) * 1.03
     };
-    let out_of_sync = longest("Under-replicated partitions", |count| count > 0.0);
+    let under_replicated = chart("Under-replicated partitions");
+    let is_out_of_sync = |count: &f32| *count > 0.0;
+    let first_and_last =
+        under_replicated.iter().position(is_out_of_sync).zip(under_replicated.iter().rposition(is_out_of_sync));
+    let out_of_sync = first_and_last.map_or(0.0, |(first, last)| (last + 1 - first) as f32);
     let fullest = (1..=run.disk_bytes.len()).map(|id| last(&format!("Disk of broker {id}"))).fold(0.0, f32::max);
-    let is_notable = |measure| run.figure(measure).is_notable;
+    let is_oldest_unread = run.figure(FinalWait).is_notable && figure(FinalWait) * 1.03 > figure(HighestLatency);
     let rules = [
         ("the chart of losses ends at the figure", last(Lost.label()) == figure(Lost)),
         ("the chart of repeats ends at the figure", last(HandledTwice.label()) == figure(HandledTwice)),
@@ -124,14 +128,17 @@ fn find_contradictions(run: &RunResult) -> Vec<String> {
         ("the latency is within its chart", is_within_chart(Latency, HighestLatency)),
         ("the produce latency is within its chart", is_within_chart(ProduceLatency, HighestProduceLatency)),
         ("a gap in the writes is a pause", longest("Records written", |rate| rate == 0.0) <= figure(WritePause) + 1.0),
-        ("a producer that is down does not write", figure(ProducerDown) <= figure(WritePause)),
+        ("a producer that waits does not write", figure(RunningWritePause) <= figure(WritePause)),
         ("recovery lasts as long as in its chart", (out_of_sync - figure(Recovery)).abs() < 2.0),
         ("both agree whether partitions were read", (total("Partitions not read") > 0.0) == (figure(NotRead) > 0.0)),
         ("the network's chart adds up", (total(NetworkBytes.label()) / figure(NetworkBytes) - 1.0).abs() < 0.001),
         ("the fullest disk is that of the charts", fullest == figure(FullestDisk)),
         ("an old unread record is a lag", figure(FinalWait) == 0.0 || figure(FinalLag) > 0.0),
         ("no record is older than the highest latency", figure(FinalWait) <= figure(HighestLatency) * 1.03),
-        ("a backlog makes the latency a lower bound", !is_notable(FinalWait) || run.figure(Latency).is_lower_bound),
+        (
+            "the oldest backlog makes the latency a lower bound",
+            !is_oldest_unread || run.figure(HighestLatency).is_lower_bound,
+        ),
         ("lost time has lost records", figure(LostTime) == 0.0 || figure(Lost) > 0.0),
     ];
     rules.into_iter().filter(|(_, holds)| !holds).map(|(rule, _)| format!("broken: {rule}")).collect()

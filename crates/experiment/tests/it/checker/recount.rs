@@ -10,7 +10,7 @@ use shore_experiment::compare::{Measure, RunResult};
 use shore_experiment::scenario::{PRODUCERS_START, Scenario};
 use shore_history::recording::Recording;
 use shore_history::timeline::{Timeline, Watcher};
-use shore_sim::{Action, ActorEvent, ActorId, ClientAction, Event, EventKind, Side, World};
+use shore_sim::{Action, ActorEvent, ActorId, ClientAction, Event, EventKind, LinkAction, LinkEnd, Side, World};
 use shore_wire::records::metadata::MetadataRecord;
 
 /// The tracker of a run samples at this interval.
@@ -82,7 +82,8 @@ struct Count {
     partitions: BTreeMap<i32, (Vec<i32>, Vec<i32>, NodeId)>,
     running: BTreeSet<NodeId>,
     ready: BTreeSet<NodeId>,
-    out_of_sync: Duration,
+    isolated: Option<NodeId>,
+    first_out_of_sync: Option<Instant>,
     recovery: Duration,
     smallest_isr: Option<usize>,
     network_bytes: u64,
@@ -125,11 +126,18 @@ impl Count {
         self.not_read += elapsed * not_read as u32;
         self.not_read_changes = (self.not_read_changes.0 + not_read.abs_diff(self.not_read_changes.1) as u64, not_read);
         let sizes = self.partitions.values().map(|(replicas, isr, _)| {
-            (replicas.len(), isr.iter().filter(|id| self.ready.contains(&NodeId(**id))).count())
+            (
+                replicas.len(),
+                isr.iter()
+                    .map(|id| NodeId(*id))
+                    .filter(|id| self.ready.contains(id) && self.isolated != Some(*id))
+                    .count(),
+            )
         });
         let smallest = sizes.filter(|(replicas, in_sync)| in_sync < replicas).map(|(_, in_sync)| in_sync).min();
-        self.out_of_sync = if smallest.is_some() { self.out_of_sync + elapsed } else { Duration::ZERO };
-        self.recovery = self.recovery.max(self.out_of_sync);
+        if smallest.is_some() {
+            self.recovery = to.since(*self.first_out_of_sync.get_or_insert(now));
+        }
         self.smallest_isr = self.smallest_isr.into_iter().chain(smallest).min();
     }
 
@@ -156,6 +164,10 @@ impl Count {
                 self.topics.insert((side, name.clone()), *topic_id);
             }
             _ if side == Side::Second => {}
+            EventKind::Acted(action) if let Some(Action::Link(action)) = action.downcast_ref() => {
+                self.isolated =
+                    if let LinkAction::Isolate { of: LinkEnd::Node(node) } = action { Some(*node) } else { None };
+            }
             EventKind::Node { node, event } => self.apply_node_event(*node, event),
             EventKind::NodeStarted { node } => {
                 self.running.insert(*node);
@@ -331,7 +343,6 @@ impl Count {
             ),
             (Measure::Duplicated, duplicated, 0),
             (Measure::Unsent, count(&|it, _| it.acknowledged_at.is_none() && !it.has_failed), 0),
-            (Measure::ProducerDown, downtime.as_micros() as u64, 0),
             percentile(Measure::ProduceLatency, &mut produce_latencies, 99),
             percentile(Measure::HighestProduceLatency, &mut produce_latencies, 100),
         ];
@@ -346,6 +357,7 @@ impl Count {
         }
         // A pause continues through the records that fail in it.
         if failed == 0 {
+            figures.push((Measure::RunningWritePause, self.write_pause.as_micros() as u64, SAMPLE_MICROS));
             figures.push((Measure::WritePause, self.write_pause.max(downtime).as_micros() as u64, SAMPLE_MICROS));
         }
         if let Some((first, last)) = lost.first().zip(lost.last()).filter(|_| has_failover) {
