@@ -62,7 +62,8 @@ export function lowContrastText() {
     if (element.getAnimations().length > 0) continue;
     const colors = [];
     let box = isSvg ? element.parentElement : element;
-    if (isSvg) colors.unshift(getComputedStyle(element.parentElement.querySelector('rect') ?? element).fill);
+    const backdrop = isSvg && element.parentElement.querySelector('rect');
+    if (backdrop) colors.unshift(getComputedStyle(backdrop).fill);
     for (; box; box = box.parentElement) colors.unshift(getComputedStyle(box).backgroundColor);
     const color = isSvg ? style.fill : style.color;
     const background = luminance(composite(colors));

@@ -62,6 +62,7 @@ test('a run becomes a comparison, which a reload keeps and a link reproduces', a
   assert.equal(await table(other), figures);
   await other.close();
 
+  await page.keyboard.press('Escape');
   await choose(page, 'Comparison 1', 'Rename');
   await fill(page, { Name: 'Lost broker' }, 'Save');
   await choose(page, 'Lost broker', 'New comparison');
@@ -128,7 +129,7 @@ test('a run, a copy and a file each add a comparison, and only Delete removes on
   await button(page, 'Comparison 2').waitFor();
   assert.equal(await scenario.getByText('Stop broker 3').count(), 0);
   await button(page, 'Add a step').click();
-  await dialog(page).getByLabel('Time').fill('1:00');
+  await dialog(page).getByRole('textbox', { name: 'Time' }).fill('1:00');
   await dialog(page)
     .getByLabel(/^Action/)
     .fill('scale-load factor=5 duration=120s');

@@ -330,7 +330,9 @@ impl Ledger {
             ActorEvent::Copied(ranges) => self.record_copies(ranges),
             ActorEvent::Derived(links) => self.record_lineage(actor, links),
             ActorEvent::Acknowledged { topic, numbers, .. } => self.record_delivery(now, actor, topic, numbers),
-            ActorEvent::Failed { error, numbers, .. } => self.record_failure(now, actor, numbers, error),
+            ActorEvent::Failed { partition, error, numbers, .. } => {
+                self.record_failure(now, actor, Some(*partition).filter(|it| *it >= 0), numbers, error);
+            }
             ActorEvent::Consumed { topic, partition, records } => {
                 if let Some((first_offset, _)) = records.first() {
                     self.record_first_lag(now, actor, (topic, *partition), *first_offset);

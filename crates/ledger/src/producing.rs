@@ -234,7 +234,7 @@ impl Ledger {
     pub(crate) fn record_delivery(&mut self, now: Instant, actor: ActorId, topic: &str, numbers: &[u64]) {
         for id in self.take_unfinished(actor, numbers) {
             let Some(entry) = self.records.get(id) else { continue };
-            self.write_pauses.add_result(now, entry, true);
+            self.write_pauses.add_success(now, entry);
             if entry.acks == Some(Acks::None) {
                 self.update_and_track_loss(now, id, |entry| entry.result = SendResult::Unconfirmed);
                 continue;
@@ -250,11 +250,18 @@ impl Ledger {
         }
     }
 
-    pub(crate) fn record_failure(&mut self, now: Instant, actor: ActorId, numbers: &[u64], error: &SendFailure) {
+    pub(crate) fn record_failure(
+        &mut self,
+        now: Instant,
+        actor: ActorId,
+        partition: Option<i32>,
+        numbers: &[u64],
+        error: &SendFailure,
+    ) {
         let event = RecordEvent::Failed { error: Rc::new(error.clone()) };
         for id in self.take_unfinished(actor, numbers) {
             self.records.update(id, |entry| {
-                self.write_pauses.add_result(now, entry, false);
+                self.write_pauses.add_failure(now, entry, partition);
                 entry.result = SendResult::Failed;
                 entry.add_event(now, event.clone());
             });
@@ -268,7 +275,7 @@ impl Ledger {
         let unsent: Vec<RecordId> =
             client.sends.unsent.values().flatten().flat_map(|batch| batch.records.iter().copied()).collect();
         let streams: Vec<u32> = client.sends.unfinished().filter_map(|id| Some(self.records.get(id)?.stream)).collect();
-        self.record_failure(now, actor, &numbers, &SendFailure::Abandoned);
+        self.record_failure(now, actor, None, &numbers, &SendFailure::Abandoned);
         self.write_pauses.end_pauses_of(&streams);
         self.end_transit(now, &unsent);
     }
@@ -279,7 +286,7 @@ impl Ledger {
         let open: Vec<RecordId> = self.records.newest_first().filter(is_open).map(|(id, _)| id).collect();
         for id in open {
             self.records.update(id, |entry| {
-                self.write_pauses.add_result(now, entry, false);
+                self.write_pauses.add_failure(now, entry, None);
                 entry.result = SendResult::CutOff;
                 entry.add_event(now, RecordEvent::CutOff);
             });

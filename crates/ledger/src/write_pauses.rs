@@ -24,25 +24,26 @@ impl Ledger {
     /// The longest time without writes of any partition, including a pause that has not ended yet.
     pub fn longest_write_pause(&self, now: Instant) -> Duration {
         let waiting = self.clients.values().flat_map(|client| client.sends.unfinished());
-        let pauses = waiting.filter_map(|id| Some(now.since(self.write_pauses.start(self.records.get(id)?))));
+        let pauses =
+            waiting.filter_map(|id| Some(now.since(self.write_pauses.start_of_waiting(self.records.get(id)?))));
         pauses.fold(self.write_pauses.longest, Duration::max)
     }
 }
 
 impl WritePauses {
-    pub fn add_result(&mut self, now: Instant, entry: &RecordEntry, is_success: bool) {
-        let start = self.start(entry);
+    pub fn add_success(&mut self, now: Instant, entry: &RecordEntry) {
+        self.longest = self.longest.max(now.since(self.start(entry, entry.partition)));
+        // A record that has failed without a partition could have been for any partition.
+        self.partitions.remove(&(entry.stream, None));
+        self.partitions.insert((entry.stream, entry.partition), Writes { last_success: now, failing_since: None });
+    }
+
+    /// A record can expire before its first request, so only the producer may know its `partition`.
+    pub fn add_failure(&mut self, now: Instant, entry: &RecordEntry, partition: Option<i32>) {
+        let partition = entry.partition.or(partition);
+        let start = self.start(entry, partition);
         self.longest = self.longest.max(now.since(start));
-        if is_success {
-            // A record that has failed before its first request could have been for any partition.
-            self.partitions.remove(&(entry.stream, None));
-        }
-        let writes = self.partitions.entry((entry.stream, entry.partition)).or_default();
-        if is_success {
-            *writes = Writes { last_success: now, failing_since: None };
-        } else {
-            writes.failing_since = Some(start);
-        }
+        self.partitions.entry((entry.stream, partition)).or_default().failing_since = Some(start);
     }
 
     /// The time until a producer has a successor is no pause of the cluster.
@@ -57,9 +58,16 @@ impl WritePauses {
         self.partitions.retain(|_, writes| writes.failing_since.is_some_and(|since| now.since(since) >= MIN_OUTAGE));
     }
 
+    /// A record that was in no request yet may wait for any partition in which records are failing.
+    fn start_of_waiting(&self, entry: &RecordEntry) -> Instant {
+        let of_stream = self.partitions.range((entry.stream, None)..=(entry.stream, Some(i32::MAX)));
+        let failing = of_stream.filter(|_| entry.partition.is_none()).filter_map(|(_, writes)| writes.failing_since);
+        failing.fold(self.start(entry, entry.partition), Instant::min)
+    }
+
     /// The start of the pause that keeps a record waiting.
-    fn start(&self, entry: &RecordEntry) -> Instant {
-        let writes = self.partitions.get(&(entry.stream, entry.partition)).copied().unwrap_or_default();
+    fn start(&self, entry: &RecordEntry, partition: Option<i32>) -> Instant {
+        let writes = self.partitions.get(&(entry.stream, partition)).copied().unwrap_or_default();
         writes.failing_since.unwrap_or(writes.last_success.max(entry.sent_at))
     }
 }

@@ -23,6 +23,7 @@ pub fn results(ui: &Ui, entry: &Rc<CompareEntry>, is_running: bool) -> Html {
     let caption = match played {
         Some(_) if is_outdated => "From before your last change".to_owned(),
         Some(played) => entry.results.caption(played),
+        None if entry.played.is_some() && entry.error.is_none() => "The runs were interrupted".to_owned(),
         None => String::new(),
     };
     let described = played.unwrap_or(&entry.comparison);

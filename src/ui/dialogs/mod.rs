@@ -86,7 +86,6 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
     let has_kafka_timeouts = app.screen.timing.has_kafka_timeouts;
     let now = Duration::from_micros(app.screen.clock.now_micros);
     let find_group = |id: &Rc<str>| app.screen.groups.iter().find(|group| group.id == *id);
-    let comparison = || app.compare.current().map(|entry| entry.comparison.clone());
     match dialog {
         Dialog::NewProducer | Dialog::NewConsumer | Dialog::NewProcessor | Dialog::Send { .. } if topics.is_empty() => {
             html! { <TopicNeeded title="No topics yet" text="Create a topic first." /> }
@@ -171,22 +170,21 @@ fn content(ui: &Ui, dialog: &Dialog, app: &App) -> Html {
         Dialog::Projects => html! { <AllProjects storage={app.screen.storage.clone()} /> },
         Dialog::RenameProject => html! { <RenameProject /> },
         Dialog::Import => html! { <ImportDialog /> },
-        Dialog::Step(choice) => html! {
-            if let Some(comparison) = comparison() { <StepDialog {comparison} choice={*choice} /> }
-        },
-        Dialog::NameComparison(variant) => html! {
-            if let Some(comparison) = comparison() { <NameDialog {comparison} variant={*variant} /> }
-        },
-        Dialog::ShareComparison => share_comparison(app),
+        Dialog::Step(_) | Dialog::NameComparison(_) | Dialog::ShareComparison => comparison_dialog(dialog, app),
         Dialog::Code(name) => super::code::dialog(app, name.as_deref()),
         Dialog::Help => html! { <Help /> },
     }
 }
 
-/// Before the first run there are no results, and the link has the comparison as it is being edited.
-fn share_comparison(app: &App) -> Html {
-    let entry = app.compare.current();
-    entry.map(|entry| share_dialog(entry.played.as_ref().unwrap_or(&entry.comparison))).unwrap_or_default()
+fn comparison_dialog(dialog: &Dialog, app: &App) -> Html {
+    let Some(entry) = app.compare.current() else { return Html::default() };
+    let comparison = entry.comparison.clone();
+    match dialog {
+        Dialog::Step(choice) => html! { <StepDialog {comparison} choice={*choice} /> },
+        Dialog::NameComparison(variant) => html! { <NameDialog {comparison} variant={*variant} /> },
+        // Before the first run there are no results, and the link has the comparison as it is being edited.
+        _ => share_dialog(entry.played.as_ref().unwrap_or(&comparison)),
+    }
 }
 
 fn mirror_maker(app: &App) -> Html {

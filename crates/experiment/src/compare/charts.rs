@@ -3,12 +3,12 @@
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
-use shore_base::{Collect, Duration};
+use shore_base::Duration;
 use shore_ledger::Traffic;
 use shore_view::message::ChartUnit;
 
 use super::figures::{sum, worst_latency};
-use super::tracker::Second;
+use super::tracker::{Second, Tracker};
 use super::{Comparison, LETTERS, Measure, Results, RunResult};
 use crate::report::{Line, Plot};
 use crate::scenario::{PRODUCERS_START, Scenario};
@@ -32,10 +32,11 @@ fn seconds_per_point(scenario: &Scenario) -> u64 {
     scenario.end.as_secs().div_ceil(MAX_POINTS).max(1)
 }
 
-/// `seconds` and `traffic` have one entry for each second.
-pub(super) fn series(scenario: &Scenario, seconds: &[Second], traffic: &[Traffic]) -> Vec<Series> {
+/// `traffic` has one entry for each second.
+pub(super) fn series(scenario: &Scenario, tracker: &Tracker, traffic: &[Traffic]) -> Vec<Series> {
     use ChartUnit::{Bytes, Count, Millis};
     type Point<'a> = (&'a [Second], Traffic);
+    let seconds = &tracker.seconds;
     let step = seconds_per_point(scenario) as usize;
     let points: Vec<Point> = seconds.chunks(step).zip(traffic.chunks(step).map(sum)).collect();
     let mut all = Vec::new();
@@ -50,13 +51,17 @@ pub(super) fn series(scenario: &Scenario, seconds: &[Second], traffic: &[Traffic
     add(Measure::Lost.label(), total, Count, Measure::Lost, &|(it, _)| Some(it.last()?.lost as f32));
     let twice = Measure::HandledTwice;
     add(twice.label(), total, Count, twice, &|(it, _)| Some(it.last()?.handled_twice as f32));
-    for name in scenario.set_up.consumers().map(|spec| spec.group).collect_set() {
-        let lag = |(_, it): &Point| Some(it.lags.iter().find(|(group, _)| **group == name)?.1 as f32);
+    for name in tracker.groups.keys() {
+        let lag = |(_, it): &Point| Some(it.lags.iter().find(|(group, _)| **group == **name)?.1 as f32);
         add(&format!("Lag of {name}"), "Records", Count, Measure::HighestLag, &lag);
     }
-    add(Measure::Latency.label(), "Logarithmic", Millis, Measure::Latency, &|(_, it)| millis(worst_latency(it, 99)));
+    add(Measure::Latency.label(), "Of the records that arrived", Millis, Measure::Latency, &|(_, it)| {
+        millis(worst_latency(it, 99))
+    });
     let produce = Measure::ProduceLatency;
-    add(produce.label(), "Logarithmic", Millis, produce, &|(_, it)| millis(it.produce_latency.percentile(99)));
+    add(produce.label(), "Of acknowledged records", Millis, produce, &|(_, it)| {
+        millis(it.produce_latency.percentile(99))
+    });
     let written = if scenario.set_up.second.is_some() { "Per second, with the copies" } else { "Per second" };
     add("Records written", written, Count, Measure::WritePause, &|(at, it)| per_second(at, it.written));
     add("Records handled", "Per second", Count, Measure::FinalLag, &|(at, it)| per_second(at, it.handled));

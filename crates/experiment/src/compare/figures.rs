@@ -7,11 +7,11 @@ use shore_ledger::{Counts, Histogram, Lag, RecordEntry, Traffic};
 use shore_sim::{Side, World};
 use shore_view::capture::clusters::{failover_report, mirrored_topics, unmirrored_topics};
 use shore_view::capture::ledger;
+use shore_view::text;
 
-use super::run::STORED_DATA;
 use super::tracker::{Projection, SAMPLE_INTERVAL, Tracker, is_serving};
 use super::{Figure, Measure};
-use crate::scenario::{PRODUCERS_START, Scenario};
+use crate::scenario::{PRODUCERS_START, Scenario, clock};
 
 /// A healthy cluster acknowledges a record within this time, also with a usual `linger.ms`.
 pub(super) const USUAL_WRITE: Duration = Duration::from_millis(250);
@@ -47,22 +47,25 @@ pub(super) fn read(
     let has_groups = !total.end_to_end_latencies.is_empty();
 
     let mut counts = Counts::default();
-    let mut sent = 0;
+    // An application such as Kafka Streams computes the records that it could not send again.
+    let mut of_producers = Counts::default();
+    let mut aborted = 0;
     let mut deleted_unread = 0;
     let mut write_pause = Duration::ZERO;
     for (_, cluster) in world.sides() {
         let ledger = ledger(cluster);
         counts += ledger.records().counts(|_| true);
-        sent += ledger.records().counts(|it| !it.is_of_mirror_maker() && *it.producer != *STORED_DATA).sent as u64;
+        of_producers += ledger.records().counts(|stream| tracker.is_simulated_producer(&stream.producer));
+        aborted += ledger.records().newest_first().filter(|(_, entry)| entry.is_aborted).count() as u64;
         deleted_unread += ledger.all_group_counts().map(|counts| counts.deleted_unread).sum::<u64>();
         write_pause = write_pause.max(ledger.longest_write_pause(world.now()));
     }
     let last = tracker.last_second();
     let unacknowledged = (counts.sent_then_lost + counts.never_stored) as u64;
     let skipped = failover_report(world, &mirrored_topics(world)).map_or(0, |report| report.skipped as u64);
-    let any_loss = last.lost + unacknowledged + counts.failed as u64 + deleted_unread + skipped;
+    let any_loss = last.lost + unacknowledged + of_producers.failed as u64 + deleted_unread + skipped;
     let (downtime, down_producer, is_down) = tracker.downtime(world.now());
-    let (recovery, is_recovering) = recovery(scenario, tracker, world.now());
+    let (fault_at, recovery, is_recovering) = recovery(scenario, tracker, world.now());
     let has_recovery = !recovery.is_zero();
     let is_waiting = has_unsent && backlog.oldest_unsent.abs_diff(write_pause) < USUAL_WRITE;
 
@@ -96,9 +99,10 @@ pub(super) fn read(
         Measure::Lost => count(last.lost, true),
         Measure::LostTime => time(lost_time(world), scenario.has_failover(), false),
         Measure::LostUnacknowledged => if_any(unacknowledged),
-        Measure::Failed => if_any(counts.failed as u64),
+        Measure::Failed => if_any(of_producers.failed as u64),
         Measure::DeletedUnread => if_any(deleted_unread),
         Measure::Skipped => if_any(skipped),
+        Measure::Aborted => if_any(aborted),
         Measure::Duplicated => if_any(counts.duplicated as u64),
         Measure::HandledTwice => count(last.handled_twice, has_groups),
         Measure::WritePause => time(write_pause.max(downtime), true, is_down || is_waiting),
@@ -122,18 +126,26 @@ pub(super) fn read(
         ),
         Measure::Recovery => time(recovery, has_recovery, is_recovering),
         Measure::SmallestIsr => count(tracker.smallest_isr.map_or(0, |(_, size)| size as u64), has_recovery),
-        Measure::Sent => count(sent, false),
+        Measure::Sent => count(of_producers.sent as u64, false),
         Measure::FullestDisk => count(fullest, moves_data),
         Measure::EmptiestDisk => count(emptiest, moves_data && emptiest * 10 < fullest * 9),
-        Measure::ProjectedDisk => count(Projection::of_fullest(&tracker.projections, 1.0), false),
+        Measure::ProjectedDisk => {
+            let is_lower_bound = tracker.unlimited_topics.values().any(|is_compacted| !is_compacted);
+            Figure { is_lower_bound, ..count(Projection::of_fullest(&tracker.projections, 1.0), false) }
+        }
         Measure::NetworkBytes => count(total.network_bytes, false),
         Measure::ZoneRate | Measure::ZoneCost => if_any(zone_rate),
     };
     let mut subjects =
         if total.end_to_end_latencies.len() > 1 { worst.subjects(last.handled_twice) } else { Vec::new() };
-    if downtime > write_pause && !scenario.has_failover() {
-        subjects.push((Measure::WritePause, format!("{down_producer} was down")));
-    }
+    let left_out = Vec::from_iter(tracker.unlimited_topics.keys().map(|topic| &**topic)).join(", ");
+    let remarks = [
+        (Measure::WritePause, downtime > write_pause, format!("{down_producer} was down, and sent nothing")),
+        (Measure::HandledTwice, aborted > 0 && last.handled_twice > 0, "also in aborted transactions".to_owned()),
+        (Measure::Recovery, has_recovery, format!("from {}", clock(fault_at))),
+        (Measure::ProjectedDisk, !left_out.is_empty(), format!("without {}", text::shorten(&left_out, 80))),
+    ];
+    subjects.extend(remarks.into_iter().filter(|(_, applies, _)| *applies).map(|(measure, _, text)| (measure, text)));
     (Measure::ALL.iter().map(figure).collect(), subjects)
 }
 
@@ -178,13 +190,13 @@ impl WorstGroups {
     }
 }
 
-/// The time from the step that has first put a replica out of sync until the last one was back, and whether some replica
-/// is still out of sync. An ISR can shrink long after its fault, for example with a slow disk.
-fn recovery(scenario: &Scenario, tracker: &Tracker, end: Instant) -> (Duration, bool) {
-    let Some((first, last)) = tracker.out_of_sync else { return (Duration::ZERO, false) };
+/// When a step has first put a replica out of sync, the time from then until the last one was back, and whether some
+/// replica is still out of sync. An ISR can shrink long after its fault, for example with a slow disk.
+fn recovery(scenario: &Scenario, tracker: &Tracker, end: Instant) -> (Duration, Duration, bool) {
+    let Some((first, last)) = tracker.out_of_sync else { return Default::default() };
     let times = scenario.steps.iter().filter(|step| step.affects_replicas()).map(|step| tracker.origin + step.at);
     let fault = times.take_while(|at| *at <= first).last().unwrap_or(first);
-    (end.min(last + SAMPLE_INTERVAL).since(fault), last == end)
+    (fault.since(tracker.origin), end.min(last + SAMPLE_INTERVAL).since(fault), last == end)
 }
 
 pub(super) fn sum(seconds: &[Traffic]) -> Traffic {
@@ -211,7 +223,7 @@ fn add_backlog(world: &World, tracker: &Tracker, total: &mut Traffic) -> Backlog
     let mut backlog = Backlog::default();
     for (side, cluster) in world.sides().filter(|(side, _)| is_serving(world, *side)) {
         let ledger = ledger(cluster);
-        let lags = final_lags(cluster, side, tracker);
+        let lags = tracker.lags(cluster, side);
         for Lag { group, topic, partition, position, lag } in &lags {
             let of_group = lags.iter().filter(|other| other.group == *group).map(|other| other.lag as u64);
             backlog.lag = backlog.lag.max((of_group.sum(), group.clone()));
@@ -238,26 +250,6 @@ fn add_backlog(world: &World, tracker: &Tracker, total: &mut Traffic) -> Backlog
         }
     }
     backlog
-}
-
-/// The ledger knows no lag while a partition has neither a consumer nor a coordinator. Its records wait nevertheless.
-fn final_lags(cluster: &World, side: Side, tracker: &Tracker) -> Vec<Lag> {
-    let ledger = ledger(cluster);
-    let mut lags = ledger.lags_of_readers(cluster);
-    for (name, group) in &tracker.groups {
-        for (_, topic, partition) in group.partitions.keys().filter(|(own, ..)| *own == side) {
-            let is_known = |lag: &Lag| (&*lag.group, &*lag.topic, lag.partition) == (name, topic, *partition);
-            let handled = ledger.handled(name, topic, *partition).and_then(|handled| handled.ranges().next_back());
-            let position = handled.map_or(0, |offsets| offsets.end);
-            if !lags.iter().any(is_known)
-                && let Some(lag) = ledger.group_lag(name, (topic, *partition), position)
-            {
-                let [group, topic] = [name, topic].map(|name| name.as_str().into());
-                lags.push(Lag { group, topic, partition: *partition, position, lag });
-            }
-        }
-    }
-    lags
 }
 
 /// When the record at an offset was sent, or its original if it is a copy. `None` if the group need not handle it: it is

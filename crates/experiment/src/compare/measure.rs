@@ -53,6 +53,7 @@ measures! {
     Failed: "failed", Count, "Failed to send";
     DeletedUnread: "deleted.unread", Count, "Deleted before it was read";
     Skipped: "skipped", Count, "Skipped after the failover";
+    Aborted: "aborted", Count, "In aborted transactions";
     Duplicated: "written.twice", Count, "Written twice";
     HandledTwice: "handled.twice", Count, "Handled twice";
     WritePause: "without.writes", Time, "Longest time without writes";
@@ -69,9 +70,9 @@ measures! {
     Rebalances: "rebalances", Count, "Rebalances";
     /// The mean of a group's partitions.
     NotRead: "not.read", Time, "Time not read, per partition";
-    Recovery: "recovery", Time, "From the first fault to all in sync";
+    Recovery: "recovery", Time, "Time until all replicas are in sync";
     SmallestIsr: "isr.min", Count, "Smallest ISR";
-    Sent: "sent", Count, "Records sent";
+    Sent: "sent", Count, "Records sent by the producers";
     FullestDisk: "disk.max", Bytes, "Fullest disk at the end";
     EmptiestDisk: "disk.min", Bytes, "Emptiest disk at the end";
     ProjectedDisk: "disk.projected", Bytes, "Fullest disk, projected to retention";

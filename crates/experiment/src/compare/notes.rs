@@ -18,7 +18,7 @@ const ROW_NOTES: [(Measure, &str); 7] = [
     (
         Measure::LostTime,
         "Records that were never copied count as lost, also in topics that MirrorMaker leaves out. The lost time is from \
-         the oldest of them to the newest.",
+         the oldest of them to the newest. The producers send nothing while they move, so that time is in no latency.",
     ),
     (
         Measure::RunningWritePause,

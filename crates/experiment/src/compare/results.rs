@@ -91,9 +91,20 @@ impl Results {
     pub fn row(&self, comparison: &Comparison, measure: Measure) -> Row {
         let variants = 0..comparison.played_variants().len();
         let cells: Vec<_> = variants.map(|variant| self.cell(comparison, variant, measure)).collect();
-        let subjects = cells.iter().flatten().flat_map(|cell| &cell.median.run.subjects);
-        let mut details =
-            Vec::from_iter(subjects.filter(|(of, _)| *of == measure).map(|(_, it)| it.clone()).collect_set());
+        let subject_of = |cell: &Option<Cell>| {
+            let subjects = cell.iter().flat_map(|cell| &cell.median.run.subjects).filter(|(of, _)| *of == measure);
+            subjects.map(|(_, subject)| subject.as_str()).collect::<Vec<_>>().join(", ")
+        };
+        let subjects: Vec<String> = cells.iter().map(subject_of).collect();
+        let mut details = Vec::from_iter(subjects.iter().filter(|it| !it.is_empty()).cloned().collect_set());
+        if details.len() > 1 && comparison.search.is_none() {
+            for detail in &mut details {
+                let letters =
+                    LETTERS.iter().zip(&subjects).filter(|(_, own)| *own == detail).map(|(letter, _)| *letter);
+                *detail = format!("{}: {detail}", letters.collect::<Vec<_>>().join(", "));
+            }
+            details.small_sort();
+        }
         let scale = comparison.pricing.scale;
         if measure.is_projection() {
             let has_steps = !comparison.scenario.steps.is_empty();
@@ -102,7 +113,7 @@ impl Results {
         } else if scale != 1.0 && measure.quantity() == Quantity::Bytes {
             details.push("not scaled".to_owned());
         }
-        Row { measure, detail: details.join(", "), cells }
+        Row { measure, detail: details.join("; "), cells }
     }
 
     fn cell(&self, comparison: &Comparison, variant: usize, measure: Measure) -> Option<Cell> {
@@ -207,8 +218,8 @@ impl Results {
         let mut warnings = comparison.warnings();
         let rows = self.table(comparison);
         if rows.iter().any(|row| self.runs.iter().any(|run| run.figure(row.measure).is_lower_bound)) {
-            let meaning = "A figure with ≥ includes a backlog or an outage that had not ended with its run";
-            warnings.push(format!("{meaning}, and meets no goal. Move the end to see the rest."));
+            let meaning = "A figure with ≥ includes a backlog, an outage or a growth that had not ended with its run";
+            warnings.push(format!("{meaning}, and meets no goal."));
         }
         warnings
     }

@@ -164,7 +164,7 @@ fn play(
         subjects,
         projections: tracker.projections.clone(),
         disk_bytes: tracker.last_second().disk_bytes.clone(),
-        series: charts::series(&scenario, &tracker.seconds, &traffic),
+        series: charts::series(&scenario, &tracker, &traffic),
         lead_seconds: lead.as_secs(),
         recording: runner.into_recording(start, end)?,
     })

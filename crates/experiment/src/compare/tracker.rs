@@ -4,13 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::rc::Rc;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use shore_base::{Collect, Duration, Instant, SmallMap};
 use shore_broker::Node;
 use shore_broker::event::Event as NodeEvent;
 use shore_broker::group::{GroupEvent, StateName};
-use shore_ledger::{Counts, Traffic};
+use shore_ledger::{Counts, Lag, Traffic};
 use shore_sim::snapshot::{NodeSnapshot, NodeState};
 use shore_sim::{Action, ActorEvent, ActorId, ClientSpec, Event, EventKind, Side, World};
 use shore_view::capture::clusters::failover_losses;
@@ -18,6 +19,7 @@ use shore_view::capture::ledger;
 
 use super::Limits;
 use super::figures::first_sent_at;
+use super::run::STORED_DATA;
 use crate::runner::Probe;
 use crate::scenario::{PRODUCERS_START, Scenario, Step, clock};
 
@@ -41,15 +43,18 @@ pub(super) struct Tracker<'a> {
     pub smallest_isr: Option<(bool, usize)>,
     /// The replicas of each broker of the first cluster.
     pub projections: Vec<Vec<Projection>>,
+    /// The topics that the projections leave out, each with whether it is compacted.
+    pub unlimited_topics: SmallMap<Arc<str>, bool>,
     samples: u64,
     current: Second,
     producers: Vec<Producer>,
+    producer_names: BTreeSet<String>,
     /// Each with the time at which it was killed, oldest first.
     down_producers: Vec<(Producer, Instant)>,
     readings: Vec<Reading>,
     steady: Range<Instant>,
     /// The bytes that each partition of the first cluster has got in the `steady` period.
-    steady_bytes: BTreeMap<(std::sync::Arc<str>, i32), u64>,
+    steady_bytes: BTreeMap<(Arc<str>, i32), u64>,
     limits: Limits,
     on_progress: &'a mut dyn FnMut(u32),
 }
@@ -64,6 +69,8 @@ pub(super) struct Second {
     pub not_read: f32,
     /// The highest number of partitions with a replica that was out of sync.
     pub under_replicated: u32,
+    /// The lag of each group. Only for a second in which some partition is not read, because the ledger has the others.
+    lags: Vec<(Rc<str>, i64)>,
     /// By broker of the first cluster.
     pub disk_bytes: Vec<u64>,
 }
@@ -171,9 +178,11 @@ impl<'a> Tracker<'a> {
             out_of_sync: None,
             smallest_isr: None,
             projections: Vec::new(),
+            unlimited_topics: SmallMap::new(),
             samples: 0,
             current: Second::default(),
             producers: Vec::new(),
+            producer_names: BTreeSet::new(),
             down_producers: Vec::new(),
             readings: Vec::new(),
             steady: origin + PRODUCERS_START..origin + scenario.steady_until(),
@@ -185,6 +194,31 @@ impl<'a> Tracker<'a> {
 
     pub fn last_second(&self) -> &Second {
         self.seconds.last().expect("a scenario ends after the start of its producers")
+    }
+
+    /// The ledger knows no lag while a partition has no consumer, and no commit or no coordinator. Its records wait nevertheless.
+    pub fn lags(&self, cluster: &World, side: Side) -> Vec<Lag> {
+        let ledger = ledger(cluster);
+        let mut lags = ledger.lags_of_readers(cluster);
+        for (name, group) in &self.groups {
+            for (_, topic, partition) in group.partitions.keys().filter(|(own, ..)| *own == side) {
+                let is_known = |lag: &Lag| (&*lag.group, &*lag.topic, lag.partition) == (name, topic, *partition);
+                let handled = ledger.handled(name, topic, *partition).and_then(|handled| handled.ranges().next_back());
+                let position = handled.map_or(0, |offsets| offsets.end);
+                if !lags.iter().any(is_known)
+                    && let Some(lag) = ledger.group_lag(name, (topic, *partition), position)
+                {
+                    let [group, topic] = [name, topic].map(|name| name.as_str().into());
+                    lags.push(Lag { group, topic, partition: *partition, position, lag });
+                }
+            }
+        }
+        lags
+    }
+
+    /// Whether a producer of the scenario has had this name.
+    pub fn is_simulated_producer(&self, name: &str) -> bool {
+        name != STORED_DATA && self.producer_names.contains(name)
     }
 
     /// The longest downtime of a producer, its name, and whether some producer is still down.
@@ -206,6 +240,9 @@ impl<'a> Tracker<'a> {
             for (second, traffic) in (first..).zip(&mut all) {
                 traffic.add(&ledger(cluster).metrics().traffic(second..second + 1, None));
             }
+        }
+        for (traffic, second) in all.iter_mut().zip(&self.seconds) {
+            traffic.append(&Traffic { lags: second.lags.clone(), ..Traffic::default() });
         }
         // A copy counts from the sending of its original, and not at all if the group has handled that.
         let mut handled = BTreeSet::new();
@@ -238,6 +275,7 @@ impl<'a> Tracker<'a> {
             EventKind::Actor { actor, event } => self.handle_client_event(cluster, (side, *actor), at, event),
             EventKind::ActorAdded { actor, .. } => {
                 if let Some(ClientSpec::Producer(spec)) = cluster.actor(*actor).and_then(ClientSpec::of_actor) {
+                    self.producer_names.insert(spec.name.clone());
                     let is_idle = spec.rate.in_1000_seconds() == 0;
                     self.producers.push(Producer {
                         actor: (side, *actor),
@@ -391,10 +429,18 @@ impl<'a> Tracker<'a> {
         }
         // The estimate of a comparison does not know what applications write.
         self.limits.check_size(counts.sent as u64, world.file_bytes())?;
+        let mut lags = SmallMap::new();
+        if self.groups.values().any(|group| group.is_missing_partitions) {
+            let serving = world.sides().filter(|(side, _)| is_serving(world, *side));
+            for Lag { group, lag, .. } in serving.flat_map(|(side, cluster)| self.lags(cluster, side)) {
+                *lags.entry(group).or_default() += lag;
+            }
+        }
         let brokers = world.files().filter(|(node, _)| !shore_broker::CONTROLLERS.contains(node));
         self.seconds.push(Second {
             lost: counts.acknowledged_then_lost as u64 + never_copied,
             handled_twice,
+            lags: lags.into_iter().collect(),
             disk_bytes: brokers.map(|(_, files)| files.size_bytes()).collect(),
             ..std::mem::take(&mut self.current)
         });
@@ -411,7 +457,11 @@ impl<'a> Tracker<'a> {
         let mut retentions = SmallMap::new();
         for ((topic, partition), bytes) in &self.steady_bytes {
             let projection = match *retentions.entry(topic).or_insert_with(|| read_retention(node, topic)) {
-                [None, None] => continue,
+                [None, None] => {
+                    let is_compacted = || topic_config(node, topic, "cleanup.policy").contains("compact");
+                    self.unlimited_topics.entry(topic.clone()).or_insert_with(is_compacted);
+                    continue;
+                }
                 [millis, limit] => Projection {
                     bytes: millis.map_or(u64::MAX, |millis| bytes.saturating_mul(millis) / steady_millis),
                     limit: limit.unwrap_or(u64::MAX),
@@ -436,8 +486,11 @@ fn newest_metadata(cluster: &World) -> Option<&Node> {
 
 /// The `retention.ms` and the `retention.bytes` of a topic, if they are limited and delete its records.
 fn read_retention(node: &Node, topic: &str) -> [Option<u64>; 2] {
-    let configs = node.topic_configs(Some(topic));
-    let value = |name: &str| configs.iter().find(|config| config.name == name).map_or("", |config| &config.value);
-    ["retention.ms", "retention.bytes"]
-        .map(|name| value(name).parse().ok().filter(|_| value("cleanup.policy").contains("delete")))
+    let deletes = topic_config(node, topic, "cleanup.policy").contains("delete");
+    ["retention.ms", "retention.bytes"].map(|name| topic_config(node, topic, name).parse().ok().filter(|_| deletes))
+}
+
+fn topic_config(node: &Node, topic: &str, name: &str) -> String {
+    let config = node.topic_configs(Some(topic)).into_iter().find(|config| config.name == name);
+    config.map(|config| config.value).unwrap_or_default()
 }

@@ -5,9 +5,9 @@ mod parse;
 use std::collections::BTreeMap;
 
 use shore_base::Collect;
-use shore_broker::{is_valid_topic_config, topic_config_default, used_topic_configs};
+use shore_broker::{broker_config_default, is_valid_topic_config, topic_config_default, used_topic_configs};
 use shore_sim::{Action, AdminAction, ConsumerSpec, ProducerSpec, Rate, Replicas, SecurityAction};
-use shore_view::text;
+use shore_view::{demo, text};
 
 use self::parse::{Described, Topic};
 use crate::scenario::{DISK_BYTES, SetUp};
@@ -69,6 +69,10 @@ impl Import {
         let values = [retention, SEGMENT_BYTES, 5_000, 1_000].map(|value| value.to_string());
         let config = TAB_RETENTION.map(str::to_owned).into_iter().zip(values).collect_map();
         import.set_up.actions.push(Action::Security(SecurityAction::ConfigureNodes { config }));
+        // The page's short timers would change how long a failure lasts.
+        for name in demo::SHORTENED_CONFIGS {
+            import.set_up.set_static_config(name, broker_config_default(name));
+        }
         import.add_topics(&described, placements, retention);
         import.add_clients(&described);
         Ok(import)

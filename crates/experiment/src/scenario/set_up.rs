@@ -9,8 +9,8 @@ use shore_history::reload::set_rack;
 use shore_sim::layout::{Layout, base_config, on_localhost};
 use shore_sim::{
     Action, AddressedAction, AdminAction, ClientAction, ClientSpec, ClusterAction, ConnectAction, ConsumerSpec,
-    GroupAction, GroupProtocol, LinkAction, LinkEnd, NodeAction, ProducerSpec, ScriptLine, SecurityAction, Side, Value,
-    World, ZoneAction, format_script,
+    GroupAction, GroupProtocol, Isolation, LinkAction, LinkEnd, NodeAction, ProducerSpec, ScriptLine, SecurityAction,
+    Side, Value, World, ZoneAction, format_script,
 };
 use shore_view::capture::{Observer, share};
 use shore_view::text;
@@ -282,8 +282,10 @@ impl SetUp {
             if let Some(count) = config.get("min.insync.replicas") {
                 about += &format!(", min.insync {count}");
             }
-            if let Some(millis @ 0..) = config.get("retention.ms").and_then(|millis| millis.parse().ok()) {
-                about += &format!(", kept for {}", text::time_span(millis));
+            match config.get("retention.ms").and_then(|millis| millis.parse().ok()) {
+                Some(millis @ 0..) => about += &format!(", kept for {}", text::time_span(millis)),
+                Some(_) => about += ", kept forever",
+                None => {}
             }
             if let Some(bytes) = config.get("retention.bytes").and_then(|bytes| bytes.parse().ok()) {
                 about += &format!(", up to {} per partition", text::size(bytes));
@@ -299,6 +301,9 @@ impl SetUp {
             about.extend((!is_topic_obvious).then(|| format!(" to {}", spec.topic)));
             about.extend(spec.hot_key.as_ref().map(|hot| format!(", {} % with one key", hot.percent)));
             about += &format!(", acks={}", spec.acks);
+            about.extend(
+                spec.transactions.as_ref().map(|it| format!(", transactions of {}", text::count(it.records, "record"))),
+            );
             about.extend(self.zone_of(&spec.name).map(|zone| format!(", in zone {zone}")));
             rows.push((spec.name.clone(), about));
         }
@@ -311,6 +316,7 @@ impl SetUp {
             about.extend((!spec.takeover.is_zero()).then(|| format!(", {takeover} to take over a partition")));
             let timeout = text::time_span(spec.session_timeout.as_millis() as i64);
             about.extend(spec.has_field("session-timeout").then(|| format!(", sessions of {timeout}")));
+            about.extend((spec.isolation == Isolation::ReadCommitted).then_some(", read_committed"));
             about.extend((spec.protocol != GroupProtocol::Classic).then(|| format!(", {} protocol", spec.protocol)));
             rows.push((spec.group, about));
         }
@@ -323,12 +329,17 @@ impl SetUp {
                     rows.push(("MirrorMaker".to_owned(), flows.join(", ").replace("->", " to ")));
                     continue;
                 }
-                Action::Add(ClientSpec::Processor(spec)) => (&spec.name, "a processor"),
-                Action::Add(ClientSpec::Streams(spec)) => (&spec.name, "an instance of Kafka Streams"),
-                Action::Connect(ConnectAction::Put { name, .. }) => (name, "a connector"),
+                Action::Add(ClientSpec::Processor(spec)) => {
+                    (&spec.name, format!("a processor from {} to {}", spec.from, spec.to))
+                }
+                Action::Add(ClientSpec::Streams(spec)) => {
+                    let guarantee = spec.configs.get("processing.guarantee").map_or("at_least_once", String::as_str);
+                    (&spec.name, format!("Kafka Streams, {guarantee}"))
+                }
+                Action::Connect(ConnectAction::Put { name, .. }) => (name, "a connector".to_owned()),
                 _ => continue,
             };
-            rows.push((name.clone(), kind.to_owned()));
+            rows.push((name.clone(), kind));
         }
         if let (Some((_, cluster, _)), Some(set_up)) = (second, &self.second) {
             // The first row of the second cluster describes its brokers, which are listed above.

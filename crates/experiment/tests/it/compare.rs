@@ -145,6 +145,8 @@ fn steps_have_the_effects_that_arithmetic_predicts() {
     };
     let second_producer = "add-producer name=app topic=orders rate=5";
     let restart_of_shop = "# Step: 12002ms vanish actor=shop\n# Step: 20002ms add-producer name=shop topic=orders";
+    let expiring_records = "# Variant: partitions=1, request.timeout.ms=1s, delivery.timeout.ms=5s\n\
+        # Step: 12050ms kill-node node=leader:orders-0";
     // A range of each figure, with times in milliseconds.
     for (comments, measure, expected) in [
         // 15 records/s for 20 s, and 4 times as many again for 5 s.
@@ -160,6 +162,8 @@ fn steps_have_the_effects_that_arithmetic_predicts() {
         // The producer has records in flight when it is killed.
         (restart_of_shop, WritePause, 8_000..8_100),
         (restart_of_shop, RunningWritePause, 0..250),
+        // The records expire long before the partition has a new leader.
+        (expiring_records, WritePause, 7_000..9_500),
         ("# Variant: retention.bytes=1MB", ProjectedDisk, 3_000_000..3_000_001),
         // Each broker has 15 records/s of 1,000 bytes and their overhead, for an hour.
         ("# Variant: record.size=1000, retention.ms=1h", ProjectedDisk, 54_000_000..60_000_000),
@@ -206,13 +210,41 @@ fn a_row_says_what_its_values_are_about() {
     let results = play(&comparison);
     for (measure, expected) in [
         (Measure::Latency, "slow"),
-        (Measure::WritePause, "shop was down"),
-        (Measure::ProjectedDisk, "load before 0:15, × 100"),
+        (Measure::WritePause, "shop was down, and sent nothing"),
+        (Measure::ProjectedDisk, "load before 0:15; × 100"),
         (Measure::NetworkBytes, "not scaled"),
         (Measure::Lost, ""),
     ] {
         assert_eq!(results.row(&comparison, measure).detail, expected);
     }
+}
+
+#[test]
+fn a_projection_names_the_topics_without_a_limit() {
+    let variants = "# Variant: retention.ms=-1\n# Variant: cleanup.policy=compact\n# Variant:";
+    let comparison = comparison(&format!("{variants}\n# Runs: 1\n# End: 12s"));
+    let row = play(&comparison).row(&comparison, Measure::ProjectedDisk);
+    assert_eq!(row.detail, "without orders");
+    assert_eq!(
+        Vec::from_iter(row.cells.iter().flatten().map(|it| it.median.figure.is_lower_bound)),
+        [true, false, false]
+    );
+}
+
+#[test]
+fn a_dead_streams_application_has_a_lag_and_loses_nothing() {
+    let text = r#"# Step: 12001ms vanish actor=eta-1
+# End: 22s
+shore-script 1
+create-topic name=scans
+create-topic name=etas
+add-producer topic=scans rate=200
+add-streams-app name=eta-1 source="builder.stream(\"scans\").to(\"etas\");""#;
+    let result = run(&Comparison::parse(text).unwrap(), (0, 1), Limits::Tab, &mut |_| {}).unwrap();
+    assert_eq!([Measure::AnyLoss, Measure::Sent].map(|measure| result.figure(measure).value), [0, 2_401]);
+    // It has died before its first commit.
+    let lag = result.series.iter().find(|series| series.measure == Measure::HighestLag).unwrap();
+    assert!(lag.points[6].is_some_and(|lag| lag > 900.0), "{:?}", lag.points);
 }
 
 #[test]

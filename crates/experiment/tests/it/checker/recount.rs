@@ -72,8 +72,8 @@ struct Count {
     killed_producers: BTreeMap<String, Instant>,
     downtime: Duration,
     members: BTreeMap<String, Member>,
-    /// The generation of the group when the producers start, and the last one.
-    generations: [i32; 2],
+    /// The generation of the group when the producers start, and the later ones that members have seen.
+    generations: BTreeSet<i32>,
     not_read: Duration,
     /// How often the number of partitions that are not read has changed, and its last value.
     not_read_changes: (u64, usize),
@@ -237,10 +237,9 @@ impl Count {
         match event {
             ActorEvent::Assigned { generation, partitions } => {
                 member.partitions = partitions.iter().map(|(_, partition)| *partition).collect();
-                let [first, last] = &mut self.generations;
-                *last = *generation.max(last);
+                self.generations.insert(*generation);
                 if now < self.start {
-                    *first = *last;
+                    self.generations = self.generations.pop_last().into_iter().collect();
                 }
             }
             ActorEvent::Revoked { partitions } | ActorEvent::Lost { partitions } => {
@@ -265,6 +264,7 @@ impl Count {
     }
 
     fn apply_node_event(&mut self, node: NodeId, event: &NodeEvent) {
+        let is_steady = self.now < self.start + Duration::from_secs(5);
         let orders = self.topics.get(&(Side::First, "orders".to_owned())).copied();
         match event {
             NodeEvent::MetadataRecord { record: MetadataRecord::Partition(it) } if Some(it.topic_id) == orders => {
@@ -280,10 +280,8 @@ impl Count {
             NodeEvent::BecameLeader { topic, partition, .. } if **topic == *"orders" => {
                 self.partitions.get_mut(partition).unwrap().2 = node;
             }
-            NodeEvent::Appended { topic, partition, bytes, .. } if **topic == *"orders" => {
-                if self.now < self.start + Duration::from_secs(5) {
-                    *self.steady_bytes.entry(*partition).or_default() += *bytes as u64;
-                }
+            NodeEvent::Appended { topic, partition, bytes, .. } if **topic == *"orders" && is_steady => {
+                *self.steady_bytes.entry(*partition).or_default() += *bytes as u64;
             }
             _ => {}
         }
@@ -298,7 +296,7 @@ impl Count {
             for (partition, leader) in (0..).zip(cluster.leaders(topic)) {
                 let log = cluster.node(NodeId(leader)).and_then(|node| node.log(*id, partition)).expect("a leader");
                 cluster.read_batches(NodeId(leader), log, 0..log.end_offset(), |batch| {
-                    for record in batch.records(usize::MAX).unwrap().iter() {
+                    for record in &batch.records(usize::MAX).unwrap() {
                         *copies.entry(Bytes::copy_from_slice(record.unwrap().value.unwrap())).or_default() += 1;
                     }
                     ControlFlow::Continue(())
@@ -375,13 +373,15 @@ impl Count {
             let own = self.steady_bytes.iter().filter(|(partition, _)| self.partitions[partition].0.contains(&broker));
             own.map(|(_, bytes)| bytes * 200).sum::<u64>()
         };
+        // The members do not see each generation. A rebalance may not have ended, and a new coordinator begins it again.
+        let fewest = self.generations.len() as u64 - 1;
+        let most = (self.generations.last().unwrap() - self.generations.first().unwrap()) as u64 + 2;
         let not_read_tolerance = (self.not_read_changes.0 + 1) * SAMPLE_MICROS / partitions;
         let mut figures = vec![
             (Measure::NotRead, self.not_read.as_micros() as u64 / partitions, not_read_tolerance),
             // A stopping broker serves no clients, and has no event for that.
             (Measure::Recovery, self.recovery.as_micros() as u64, 5 * SAMPLE_MICROS),
-            // The last rebalance may not have ended, and a new coordinator begins one again.
-            (Measure::Rebalances, (self.generations[1] - self.generations[0]) as u64, 1),
+            (Measure::Rebalances, (fewest + most) / 2, (most - fewest).div_ceil(2)),
             (Measure::FullestDisk, *disks.last().unwrap(), 0),
             (Measure::EmptiestDisk, *disks.first().unwrap(), 0),
             (Measure::ProjectedDisk, (1..=4).map(projected).max().unwrap(), 0),

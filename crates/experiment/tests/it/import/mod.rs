@@ -50,7 +50,7 @@ fn an_import_starts_with_its_placement_and_the_timeouts_of_kafka() {
         set_up.to_start(Uuid([1; 16]), 1, WallTime::from_millis(1 << 40)).start(|_, _| {}).unwrap();
     }
     let script = Import::new(TOPICS, GROUPS).unwrap().set_up.script().to_string();
-    for part in ["assignment=3:1:2,", "session-timeout=45s", "log.retention.bytes"] {
+    for part in ["assignment=3:1:2,", "session-timeout=45s", "check.interval.seconds=300", "log.retention.bytes"] {
         assert!(script.contains(part), "{part}:\n{script}");
     }
 }
