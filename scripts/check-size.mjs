@@ -23,7 +23,7 @@ if (process.argv[2] === 'package') {
   const isRest = (file) => /_rest-\w+\.wasm$/.test(file);
   const untilBrokersRun = page.filter((file) => !isRest(file) && !basename(file).startsWith('lessons-'));
   if (page.some(isRest)) check('A first visit, until the brokers run', 3 * MIB, untilBrokersRun);
-  check('The whole page', 6.05 * MIB, page);
+  check('The whole page', 6.2 * MIB, page);
   check('The editor', 0.63 * MIB, files.filter(isInEditor));
   check('Python', 7.1 * MIB, files.filter(isPython));
 }

@@ -42,8 +42,9 @@ pub fn Plan(PlanProps { state, comparison }: &PlanProps) -> Html {
     let running = state.attempt.and_then(|attempt| Some((attempt, state.entry(attempt.id)?)));
     html! {
         <section class="plan card" aria-label="Scenario">
-            <header>{ menu(&ui, state, entry, &file_input) }</header>
-            <div>
+            <header key="menu">{ menu(&ui, state, entry, &file_input) }</header>
+            // A browser keeps what the visitor has chosen in a list, so each comparison needs its own fields.
+            <div key={entry.id}>
                 <header>
                     <h2>{ "Set-up" }</h2>
                     <button class="button plain slim" onclick={ui.on_send(Msg::Compare(CompareMsg::EditOnStage))}>
@@ -59,7 +60,7 @@ pub fn Plan(PlanProps { state, comparison }: &PlanProps) -> Html {
                 { add_button("Add a step", ui.on_open(Dialog::Step(StepChoice::New))) }
                 { question(&ui, comparison, errors) }
             </div>
-            <footer>
+            <footer key="controls">
                 if let Some((attempt, running)) = running {
                     if running.id != entry.id { <p class="small">{ format!("{} is running.", running.title()) }</p> }
                     { progress(&ui, attempt, running, *measured_from) }

@@ -56,7 +56,32 @@ pub fn question(ui: &Ui, comparison: &Rc<Comparison>, errors: &[Option<String>])
                 { for (0..comparison.goals.len()).map(|index| goal(ui, comparison, index)) }
             </ol>
             { add_button("Add a goal", add_goal) }
+            { group_choice(ui, comparison) }
         </>
+    }
+}
+
+fn group_choice(ui: &Ui, comparison: &Rc<Comparison>) -> Html {
+    let chosen = &comparison.scenario.group;
+    let mut groups = comparison.scenario.group_names();
+    if groups.len() < 2 && chosen.is_none() {
+        return Html::default();
+    }
+    groups.extend(chosen.clone());
+    let onchange = on_edit(ui, comparison, |comparison, event: Event| {
+        let name = event.target_unchecked_into::<HtmlSelectElement>().value();
+        comparison.scenario.group = Some(name).filter(|name| !name.is_empty());
+    });
+    let option = |name: &String| {
+        html! { <option value={name.clone()} selected={chosen.as_ref() == Some(name)}>{ name }</option> }
+    };
+    html! {
+        <label class="field"><span>{ "Latency, lag and rebalances of" }</span>
+            <select {onchange}>
+                <option value="" selected={chosen.is_none()}>{ "the worst group" }</option>
+                <>{ for groups.iter().map(option) }</>
+            </select>
+        </label>
     }
 }
 

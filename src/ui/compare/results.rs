@@ -21,7 +21,7 @@ pub fn results(ui: &Ui, entry: &Rc<CompareEntry>, is_running: bool) -> Html {
     let played = entry.played.as_ref().filter(|_| !entry.results.runs.is_empty() || is_running);
     let is_outdated = entry.is_outdated();
     let caption = match played {
-        Some(_) if is_outdated => "From before your last change".to_owned(),
+        Some(played) if is_outdated => format!("From before your last change. {}", entry.results.caption(played)),
         Some(played) => entry.results.caption(played),
         None if entry.played.is_some() && entry.error.is_none() => "The runs were interrupted".to_owned(),
         None => String::new(),

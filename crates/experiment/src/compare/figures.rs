@@ -13,11 +13,11 @@ use super::tracker::{Projection, SAMPLE_INTERVAL, Tracker, is_serving};
 use super::{Figure, Measure};
 use crate::scenario::{PRODUCERS_START, Scenario, clock};
 
-/// A healthy cluster acknowledges a record within this time, also with a usual `linger.ms`.
-pub(super) const USUAL_WRITE: Duration = Duration::from_millis(250);
 /// A run always ends with some records on their way. An older one is stuck or in a backlog, unless the system had such
 /// latencies in its first seconds too.
 const USUAL_WAIT: Duration = Duration::from_secs(1);
+/// The time of a single lost record, which must not read as "none".
+const MIN_LOST_TIME: Duration = Duration::from_millis(1);
 const FIRST_SECONDS: usize = 10;
 
 /// The records that are on their way at the end.
@@ -51,15 +51,16 @@ pub(super) fn read(
     let mut of_producers = Counts::default();
     let mut aborted = 0;
     let mut deleted_unread = 0;
-    let mut write_pause = Duration::ZERO;
     for (_, cluster) in world.sides() {
         let ledger = ledger(cluster);
         counts += ledger.records().counts(|_| true);
         of_producers += ledger.records().counts(|stream| tracker.is_simulated_producer(&stream.producer));
         aborted += ledger.records().newest_first().filter(|(_, entry)| entry.is_aborted).count() as u64;
         deleted_unread += ledger.all_group_counts().map(|counts| counts.deleted_unread).sum::<u64>();
-        write_pause = write_pause.max(ledger.longest_write_pause(world.now()));
     }
+    let pause_at = |at| world.sides().map(|(_, it)| ledger(it).longest_write_pause(at)).max().unwrap_or_default();
+    let write_pause = pause_at(world.now());
+    let is_waiting = write_pause > usual_wait && pause_at(world.now() + SAMPLE_INTERVAL) > write_pause;
     let last = tracker.last_second();
     let unacknowledged = (counts.sent_then_lost + counts.never_stored) as u64;
     let skipped = failover_report(world, &mirrored_topics(world)).map_or(0, |report| report.skipped as u64);
@@ -67,7 +68,6 @@ pub(super) fn read(
     let (downtime, down_producer, is_down) = tracker.downtime(world.now());
     let (fault_at, recovery, is_recovering) = recovery(scenario, tracker, world.now());
     let has_recovery = !recovery.is_zero();
-    let is_waiting = has_unsent && backlog.oldest_unsent.abs_diff(write_pause) < USUAL_WRITE;
 
     let worst = WorstGroups::of(tracker, &total, &backlog);
     // The groups of a failover form anew in the other cluster, which is no rebalance.
@@ -95,16 +95,19 @@ pub(super) fn read(
         latency(value.as_micros() as u64, is_notable, backlog.oldest_unsent)
     };
     let figure = |&measure: &Measure| match measure {
-        Measure::AnyLoss => count(any_loss, false),
+        // A record that is stuck in its producer can still fail, and one that no member reads can still be repeated.
+        Measure::AnyLoss => Figure { is_lower_bound: has_unsent, ..count(any_loss, false) },
         Measure::Lost => count(last.lost, true),
         Measure::LostTime => time(lost_time(world), scenario.has_failover(), false),
         Measure::LostUnacknowledged => if_any(unacknowledged),
-        Measure::Failed => if_any(of_producers.failed as u64),
+        Measure::Failed => Figure { is_lower_bound: has_unsent, ..if_any(of_producers.failed as u64) },
         Measure::DeletedUnread => if_any(deleted_unread),
         Measure::Skipped => if_any(skipped),
         Measure::Aborted => if_any(aborted),
-        Measure::Duplicated => if_any(counts.duplicated as u64),
-        Measure::HandledTwice => count(last.handled_twice, has_groups),
+        Measure::Duplicated => Figure { is_lower_bound: has_unsent, ..if_any(counts.duplicated as u64) },
+        Measure::HandledTwice => {
+            Figure { is_lower_bound: has_unread && is_not_read, ..count(last.handled_twice, has_groups) }
+        }
         Measure::WritePause => time(write_pause.max(downtime), true, is_down || is_waiting),
         Measure::RunningWritePause => time(write_pause, !downtime.is_zero() && !scenario.has_failover(), is_waiting),
         Measure::ProduceLatency => produce_latency(99, has_recovery || !has_groups),
@@ -136,11 +139,16 @@ pub(super) fn read(
         Measure::NetworkBytes => count(total.network_bytes, false),
         Measure::ZoneRate | Measure::ZoneCost => if_any(zone_rate),
     };
-    let mut subjects =
-        if total.end_to_end_latencies.len() > 1 { worst.subjects(last.handled_twice) } else { Vec::new() };
+    let mut subjects = if total.end_to_end_latencies.len() > 1 || scenario.group.is_some() {
+        worst.subjects(last.handled_twice)
+    } else {
+        Vec::new()
+    };
+    let down_producer = if scenario.has_failover() { "each producer" } else { down_producer };
     let left_out = Vec::from_iter(tracker.unlimited_topics.keys().map(|topic| &**topic)).join(", ");
     let remarks = [
         (Measure::WritePause, downtime > write_pause, format!("{down_producer} was down, and sent nothing")),
+        (Measure::Latency, has_groups && any_loss > 0, "without lost records".to_owned()),
         (Measure::HandledTwice, aborted > 0 && last.handled_twice > 0, "also in aborted transactions".to_owned()),
         (Measure::Recovery, has_recovery, format!("from {}", clock(fault_at))),
         (Measure::ProjectedDisk, !left_out.is_empty(), format!("without {}", text::shorten(&left_out, 80))),
@@ -296,5 +304,9 @@ fn lost_time(world: &World) -> Duration {
             entries.filter(|entry| entry.is_in_log() && source.records().stream_of(entry).topic == topic.name);
         times.extend(lost.next().into_iter().chain(lost.last()).map(|entry| entry.sent_at));
     }
-    times.iter().max().zip(times.iter().min()).map_or(Duration::ZERO, |(newest, oldest)| newest.since(*oldest))
+    times
+        .iter()
+        .max()
+        .zip(times.iter().min())
+        .map_or(Duration::ZERO, |(newest, oldest)| newest.since(*oldest).max(MIN_LOST_TIME))
 }

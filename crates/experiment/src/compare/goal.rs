@@ -33,7 +33,8 @@ impl Goal {
         let id = text.split([' ', '<', '>', '=']).next().unwrap_or_default();
         let measure = Measure::find(id).ok_or_else(|| {
             let ids: Vec<&str> = Measure::ALL.iter().map(|measure| measure.id()).collect();
-            format!("the goal \"{text}\" names no figure; use one of {}", ids.join(", "))
+            let advice = if id.contains(':') { "choose a group with \"# Group: NAME\", and " } else { "" };
+            format!("the goal \"{text}\" names no figure; {advice}use one of {}", ids.join(", "))
         })?;
         let limit = text[id.len()..].trim_start().strip_prefix(operator(measure));
         let limit = limit.ok_or_else(|| format!("write the goal \"{text}\" as in \"{}\"", Self::new(measure)))?;

@@ -46,7 +46,7 @@ pub const RUN_COUNTS: [u32; 4] = [1, 3, 5, 10];
 const DEFAULT_RUNS: u32 = 5;
 
 /// The names of the comments that the file of a comparison can have. Those of examples have the last two.
-const COMMENTS: &str = "Name, Variant, Search, Goal, Runs, Pricing, Rows, Brokers, Controllers, Stored, Step, End, Version, Project, Title, Try";
+const COMMENTS: &str = "Name, Variant, Search, Goal, Group, Runs, Pricing, Rows, Brokers, Controllers, Stored, Step, End, Version, Project, Title, Try";
 
 /// A scenario with its variants.
 #[derive(Clone, Debug, PartialEq)]

@@ -127,6 +127,9 @@ impl Comparison {
 
 /// The sentence that lists the results of [`SetUp::unusual_timeouts`].
 pub(crate) fn timeouts_note(timeouts: &[String]) -> String {
+    if timeouts.is_empty() {
+        return "All timeouts are Kafka's defaults.".to_owned();
+    }
     format!("Timeouts that are not Kafka's defaults: {}.", timeouts.join(", "))
 }
 

@@ -6,10 +6,12 @@ use serde::{Deserialize, Serialize};
 use shore_base::{Collect, SmallSort};
 use shore_view::text;
 
-use super::figures::USUAL_WRITE;
 use super::{Comparison, Figure, LETTERS, Measure, Quantity, RunResult};
 use crate::report::{MODEL, Report};
 use crate::scenario::clock;
+
+/// A healthy cluster acknowledges a record within this time, also with a usual `linger.ms`.
+const USUAL_WRITE_MICROS: u64 = 250_000;
 
 /// The runs of a comparison that have finished. Their order has no effect.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -122,7 +124,7 @@ impl Results {
         runs.small_sort_by_key(|run| priced(run).value);
         let [lowest, median, highest] = [*runs.first()?, runs[(runs.len() - 1) / 2], *runs.last()?];
         // In a range, a time is always a number.
-        let is_usual_pause = measure.is_write_pause() && u128::from(priced(highest).value) < USUAL_WRITE.as_micros();
+        let is_usual_pause = measure.is_write_pause() && priced(highest).value < USUAL_WRITE_MICROS;
         let entry = |run: &Rc<RunResult>| {
             let text = measure.format(if is_usual_pause { Figure::default() } else { priced(run) });
             Entry { text, figure: priced(run), run: run.clone() }
@@ -226,7 +228,7 @@ impl Results {
 
     /// What else a reader must know to trust the results.
     pub fn notes(&self, comparison: &Comparison) -> Vec<String> {
-        comparison.notes(&self.measures(comparison))
+        comparison.notes(&Vec::from_iter(self.table(comparison).iter().map(|row| row.measure)))
     }
 
     /// The results for a design document, with the charts that have these titles.
@@ -367,6 +369,7 @@ impl Verdict {
 
     pub fn describe(&self) -> String {
         match self.finished - self.passed {
+            _ if self.finished == 0 => "not run".to_owned(),
             0 if self.is_met() => "met in every run".to_owned(),
             0 => format!("met in {} so far", text::count(self.passed, "run")),
             missed => format!("missed in {missed} of {}", text::count(self.finished, "run")),

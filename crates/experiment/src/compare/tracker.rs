@@ -13,7 +13,7 @@ use shore_broker::event::Event as NodeEvent;
 use shore_broker::group::{GroupEvent, StateName};
 use shore_ledger::{Counts, Lag, Traffic};
 use shore_sim::snapshot::{NodeSnapshot, NodeState};
-use shore_sim::{Action, ActorEvent, ActorId, ClientSpec, Event, EventKind, Side, World};
+use shore_sim::{ActorEvent, ActorId, ClientSpec, Event, EventKind, Side, World};
 use shore_view::capture::clusters::failover_losses;
 use shore_view::capture::ledger;
 
@@ -45,6 +45,8 @@ pub(super) struct Tracker<'a> {
     pub projections: Vec<Vec<Projection>>,
     /// The topics that the projections leave out, each with whether it is compacted.
     pub unlimited_topics: SmallMap<Arc<str>, bool>,
+    /// See [`Scenario::group`].
+    chosen_group: Option<String>,
     samples: u64,
     current: Second,
     producers: Vec<Producer>,
@@ -162,13 +164,8 @@ impl Probe for Tracker<'_> {
 
 impl<'a> Tracker<'a> {
     pub fn new(scenario: &Scenario, origin: Instant, limits: Limits, on_progress: &'a mut dyn FnMut(u32)) -> Self {
-        let of_set_up = scenario.set_up.clusters().flat_map(|cluster| cluster.actions.iter().cloned());
-        let group_of = |action: Action| match action {
-            Action::Add(client) => client.group().map(str::to_owned),
-            Action::Group(shore_sim::GroupAction::Set { settings, .. }) => Some(settings.group),
-            _ => None,
-        };
-        let groups = of_set_up.chain(scenario.steps.iter().map(Step::action)).filter_map(group_of);
+        let groups = scenario.group_names().into_iter();
+        let groups = groups.filter(|name| scenario.group.as_ref().is_none_or(|chosen| chosen == name));
         Self {
             origin,
             problem: None,
@@ -179,6 +176,7 @@ impl<'a> Tracker<'a> {
             smallest_isr: None,
             projections: Vec::new(),
             unlimited_topics: SmallMap::new(),
+            chosen_group: scenario.group.clone(),
             samples: 0,
             current: Second::default(),
             producers: Vec::new(),
@@ -200,6 +198,7 @@ impl<'a> Tracker<'a> {
     pub fn lags(&self, cluster: &World, side: Side) -> Vec<Lag> {
         let ledger = ledger(cluster);
         let mut lags = ledger.lags_of_readers(cluster);
+        lags.retain(|lag| self.is_measured(&lag.group));
         for (name, group) in &self.groups {
             for (_, topic, partition) in group.partitions.keys().filter(|(own, ..)| *own == side) {
                 let is_known = |lag: &Lag| (&*lag.group, &*lag.topic, lag.partition) == (name, topic, *partition);
@@ -242,6 +241,8 @@ impl<'a> Tracker<'a> {
             }
         }
         for (traffic, second) in all.iter_mut().zip(&self.seconds) {
+            traffic.lags.retain(|(group, _)| self.is_measured(group));
+            traffic.end_to_end_latencies.retain(|(group, _)| self.is_measured(group));
             traffic.append(&Traffic { lags: second.lags.clone(), ..Traffic::default() });
         }
         // A copy counts from the sending of its original, and not at all if the group has handled that.
@@ -260,6 +261,10 @@ impl<'a> Tracker<'a> {
             }
         }
         all
+    }
+
+    fn is_measured(&self, group: &str) -> bool {
+        self.chosen_group.as_ref().is_none_or(|chosen| chosen == group)
     }
 
     fn handle_event(&mut self, cluster: &World, side: Side, event: &Event) -> Result<(), String> {

@@ -15,11 +15,12 @@ mod run_log;
 mod set_up;
 mod step;
 
+use std::collections::BTreeSet;
 use std::fmt::{self, Write};
 
-use shore_base::Duration;
+use shore_base::{Collect, Duration};
 use shore_sim::settings::Unit;
-use shore_sim::{Action, AdminAction, ClusterAction, NodeAction, Value, ZoneAction, parse_script};
+use shore_sim::{Action, AdminAction, ClusterAction, GroupAction, NodeAction, Value, ZoneAction, parse_script};
 use shore_view::text;
 
 pub use self::cluster_settings::ClusterSettings;
@@ -45,6 +46,8 @@ pub struct Scenario {
     pub set_up: SetUp,
     /// The data that each broker holds when the producers start.
     pub stored_bytes: u64,
+    /// The only group whose latency, lag and rebalances count. With `None`, those of the worst group do.
+    pub group: Option<String>,
     /// Sorted by time.
     pub steps: Vec<Step>,
     pub end: Duration,
@@ -52,7 +55,7 @@ pub struct Scenario {
 
 impl Default for Scenario {
     fn default() -> Self {
-        Self { set_up: SetUp::default(), stored_bytes: 0, steps: Vec::new(), end: DEFAULT_END }
+        Self { set_up: SetUp::default(), stored_bytes: 0, group: None, steps: Vec::new(), end: DEFAULT_END }
     }
 }
 
@@ -67,7 +70,8 @@ impl Scenario {
         let set_up = SetUp::of_actions(brokers, script.into_iter().map(|line| line.addressed).collect())?;
         let set_up = SetUp { has_one_controller: text.contains(shore_view::capture::share::ONE_CONTROLLER), ..set_up };
         let stored_bytes = comments(text, "Stored").next().map_or(Ok(0), parse_size)?;
-        let mut scenario = Self { set_up, stored_bytes, steps: Vec::new(), end };
+        let group = comments(text, "Group").next().map(str::to_owned);
+        let mut scenario = Self { set_up, stored_bytes, group, steps: Vec::new(), end };
         for line in comments(text, "Step") {
             let (at, action) = line.split_once(' ').unwrap_or((line, ""));
             let step = Duration::parse(at).map_err(String::from).and_then(|at| Ok(Step::new(at, action)?));
@@ -115,6 +119,17 @@ impl Scenario {
         Duration::from_secs(until.as_secs()).max(PRODUCERS_START + Duration::from_secs(1))
     }
 
+    /// The groups of the simulated clients, also of those that steps add.
+    pub fn group_names(&self) -> BTreeSet<String> {
+        let of_set_up = self.set_up.clusters().flat_map(|cluster| cluster.actions.iter().cloned());
+        let group_of = |action: Action| match action {
+            Action::Add(client) => client.group().map(str::to_owned),
+            Action::Group(GroupAction::Set { settings, .. }) => Some(settings.group),
+            _ => None,
+        };
+        of_set_up.chain(self.steps.iter().map(Step::action)).filter_map(group_of).collect_set()
+    }
+
     /// From the start of the producers to the end.
     pub fn measured_seconds(&self) -> u64 {
         self.end.saturating_sub(PRODUCERS_START).as_secs()
@@ -156,8 +171,11 @@ impl Scenario {
         }
     }
 
-    /// Refuses a step that names an unknown zone or partition. Only a run shows what other steps create.
+    /// Refuses an unknown group, and a step that names an unknown zone or partition. Only a run shows what other steps create.
     pub(crate) fn check_names(&self) -> Result<(), String> {
+        if let Some(group) = self.group.as_ref().filter(|group| !self.group_names().contains(*group)) {
+            return Err(format!("the figures are for the group {group}, which the set-up lacks; choose another"));
+        }
         let creates_names = |step: &&Step| {
             matches!(step.action(), Action::Admin(_) | Action::Zone(ZoneAction::Set { .. }))
                 || step.text().contains("rack")
@@ -203,6 +221,9 @@ impl Scenario {
 impl fmt::Display for Scenario {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "# Brokers: {}", self.set_up.brokers)?;
+        if let Some(group) = &self.group {
+            writeln!(f, "# Group: {group}")?;
+        }
         if self.stored_bytes > 0 {
             writeln!(f, "# Stored: {}", self.stored_bytes)?;
         }

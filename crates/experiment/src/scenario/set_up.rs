@@ -353,6 +353,10 @@ impl SetUp {
         let mut about = text::count(self.brokers, "broker");
         let zones = self.racks().len();
         about.extend((zones > 0).then(|| format!(" in {}", text::count(zones, "zone"))));
+        let with_rack =
+            self.actions.iter().filter(|it| matches!(it, Action::Node(_, NodeAction::SetRack { rack: Some(_) })));
+        let without_zone = self.brokers - with_rack.count() as i32;
+        about.extend((zones > 0 && without_zone > 0).then(|| format!(", but {without_zone} in none")));
         about.extend(self.has_one_controller.then_some(", 1 controller"));
         for action in &self.actions {
             if let Action::Link(LinkAction::SetLatency { of: None, latency, .. }) = action {

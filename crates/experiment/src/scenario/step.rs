@@ -215,7 +215,7 @@ fn describe_other_action(action: &Action) -> Option<String> {
         Action::Zone(ZoneAction::Isolate { zone }) => format!("Isolate zone {zone}"),
         Action::Zone(ZoneAction::Reconnect { zone }) => format!("Reconnect zone {zone}"),
         Action::Cluster(ClusterAction::FailOver { from, delay }) => {
-            format!("Fail over from {from}, in {}", span(*delay))
+            format!("Fail over from {from}, with {} of downtime", span(*delay))
         }
         Action::Cluster(ClusterAction::Start { name }) => format!("Start {name}"),
         Action::Cluster(ClusterAction::StartMirrorMaker { .. }) => "Start MirrorMaker".to_owned(),
@@ -295,13 +295,11 @@ pub fn suggestions(set_up: &SetUp) -> Vec<(String, Vec<Step>)> {
     }
     let mut of_brokers = of_broker("1");
     of_brokers.extend(["rolling-restart downtime=10s", "set-latency latency=20ms"].map(str::to_owned));
-    of_brokers.extend(set_up.racks().is_empty().then(|| "add-broker".to_owned()));
-    of_brokers.push("spread-partitions".to_owned());
+    of_brokers.extend(["add-broker", "spread-partitions"].map(str::to_owned));
     groups.push(("Brokers".to_owned(), steps(of_brokers)));
     for zone in set_up.zones() {
         let verbs = ["kill-zone", "start-zone", "isolate-zone", "reconnect-zone"];
-        let mut lines = verbs.map(|verb| format!("{verb} zone={zone}")).to_vec();
-        lines.push(format!("add-broker rack={zone}"));
+        let lines = verbs.map(|verb| format!("{verb} zone={zone}")).to_vec();
         groups.push((format!("Zone {zone}"), steps(lines)));
     }
     if let Some((first, ..)) = set_up.second_cluster() {

@@ -411,9 +411,9 @@ fn the_steps_of_a_run_begin_again_when_the_system_gets_a_new_part() {
     const FAIL_OVER: &str = "fail-over from=east";
     // The actions, and the steps that remain.
     let cases: [(&[&str], &[&str]); 5] = [
-        (&["slow-disk node=1 latency=1ms", CLUSTER, "2", FAIL_OVER], &["Fail over from east, in 5 s"]),
-        (&[CLUSTER, "2", "heal-cluster-link", MIRROR, FAIL_OVER], &["Fail over from east, in 5 s"]),
-        (&[CLUSTER, "2", FAIL_OVER, MIRROR], &["Fail over from east, in 5 s", "Start MirrorMaker"]),
+        (&["slow-disk node=1 latency=1ms", CLUSTER, "2", FAIL_OVER], &["Fail over from east, with 5 s of downtime"]),
+        (&[CLUSTER, "2", "heal-cluster-link", MIRROR, FAIL_OVER], &["Fail over from east, with 5 s of downtime"]),
+        (&[CLUSTER, "2", FAIL_OVER, MIRROR], &["Fail over from east, with 5 s of downtime", "Start MirrorMaker"]),
         (
             &[CLUSTER, "2", MIRROR, "cut-cluster-link", "stop-mirror-maker", MIRROR],
             &["Cut the link between the clusters", "Stop MirrorMaker", "Start MirrorMaker"],

@@ -209,7 +209,7 @@ fn a_row_says_what_its_values_are_about() {
         Comparison::parse(&format!("{steps}\n{SET_UP}add-consumer group=slow topics=orders pace=5")).unwrap();
     let results = play(&comparison);
     for (measure, expected) in [
-        (Measure::Latency, "slow"),
+        (Measure::HighestLatency, "slow"),
         (Measure::WritePause, "shop was down, and sent nothing"),
         (Measure::ProjectedDisk, "load before 0:15; × 100"),
         (Measure::NetworkBytes, "not scaled"),
@@ -217,6 +217,38 @@ fn a_row_says_what_its_values_are_about() {
     ] {
         assert_eq!(results.row(&comparison, measure).detail, expected);
     }
+}
+
+#[test]
+fn a_run_that_ends_before_the_damage_meets_no_goal() {
+    for (goal, step) in [("lost", "kill-node node=leader:orders-0"), ("handled.twice", "vanish actor=billing-1")] {
+        let comparison = comparison(&format!("# Goal: {goal} <= 0\n# Runs: 1\n# Step: 12s {step}\n# End: 16s"));
+        let results = play(&comparison);
+        assert!(!results.meets_goals(&comparison), "{goal}");
+        assert_eq!(results.row(&comparison, comparison.goals[0].measure).cells[0].as_ref().unwrap().median.text, "≥ 0");
+    }
+}
+
+#[test]
+fn the_figures_can_be_those_of_one_group() {
+    let text = format!(
+        "# Goal: latency.p99 <= 100ms\n# Runs: 1\n# End: 15s\n{SET_UP}add-consumer group=slow topics=orders pace=2"
+    );
+    for (comment, subject, is_met) in [("", "slow", false), ("# Group: billing\n", "billing", true)] {
+        let comparison = Comparison::parse(&format!("{comment}{text}")).unwrap();
+        let results = play(&comparison);
+        assert_eq!(
+            (&*results.row(&comparison, Measure::Latency).detail, results.meets_goals(&comparison)),
+            (subject, is_met)
+        );
+    }
+}
+
+#[test]
+fn a_new_broker_is_in_the_zone_with_the_fewest() {
+    let racks = "shore-script 1\nset-rack node=1 rack=a\nset-rack node=2 rack=b\nset-rack node=3 rack=a\nadd-broker";
+    let start = Scenario::parse(racks).unwrap().set_up.to_start(shore_base::Uuid([1; 16]), 1, Default::default());
+    assert_eq!(start.start(|_, _| {}).unwrap().rack_of(shore_base::NodeId(4)).as_deref(), Some("b"));
 }
 
 #[test]

@@ -21,8 +21,8 @@ pub(super) const FIXED_BROKERS: &str = "only the page and Compare add brokers by
 actions! {
     /// Actions that only the page and Compare have. Each other action takes `cluster=NAME` to choose one of two clusters.
     pub enum ClusterAction {
-        /// Adds an empty broker to the first cluster, on the page and in a comparison. `spread-partitions` then moves
-        /// replicas to it.
+        /// Adds an empty broker to the first cluster, on the page and in a comparison. Without `rack`, it is in the
+        /// zone with the fewest brokers. `spread-partitions` then moves replicas to it.
         "add-broker" => AddBroker { rack: Option<String> = None },
         /// Adds a second cluster, whose brokers are at `NAME:9092`, `NAME:9093` and so on. `first` becomes the name of
         /// the existing one. Other actions then take `cluster=NAME`, and without it apply to the first cluster.
@@ -147,7 +147,13 @@ fn replace_workers(world: &mut World, workers: [Option<Settings>; 2]) -> Result<
 impl World {
     fn add_broker(&mut self, rack: Option<String>) -> Result<(), ActionError> {
         let disk_capacity = self.second_options.ok_or(FIXED_BROKERS)?.disk_capacity;
-        let id = NodeId(self.node_snapshots().iter().filter(|node| node.is_broker).count() as i32 + 1);
+        let mut brokers = self.node_snapshots();
+        brokers.retain(|node| node.is_broker);
+        let zones = || brokers.iter().filter_map(|broker| broker.zone.as_deref());
+        let smallest =
+            zones().filter(|zone| !self.is_zone_down(zone)).min_by_key(|zone| zones().filter(|it| it == zone).count());
+        let rack = rack.or(smallest.map(str::to_owned));
+        let id = NodeId(brokers.len() as i32 + 1);
         if id.0 > MAX_BROKERS {
             return Err(format!("a tab runs at most {MAX_BROKERS} brokers; `shore serve` runs more").into());
         }

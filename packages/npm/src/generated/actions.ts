@@ -100,7 +100,7 @@ export interface Actions {
   isolateZone(fields: { zone: string }): Promise<void>;
   /** Heals all links between a zone and the other zones. */
   reconnectZone(fields: { zone: string }): Promise<void>;
-  /** Adds an empty broker to the first cluster, on the page and in a comparison. `spread-partitions` then moves replicas to it. */
+  /** Adds an empty broker to the first cluster, on the page and in a comparison. Without `rack`, it is in the zone with the fewest brokers. `spread-partitions` then moves replicas to it. */
   addBroker(fields?: { rack?: string }): Promise<void>;
   /** Adds a second cluster, whose brokers are at `NAME:9092`, `NAME:9093` and so on. `first` becomes the name of the existing one. Other actions then take `cluster=NAME`, and without it apply to the first cluster. */
   addCluster(fields?: { name?: string; first?: string; brokers?: number }): Promise<void>;
