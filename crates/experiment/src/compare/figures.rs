@@ -46,18 +46,7 @@ pub(super) fn read(
     let has_unsent = backlog.oldest_unsent > usual_wait;
     let has_groups = !total.end_to_end_latencies.is_empty();
 
-    let mut counts = Counts::default();
-    // An application such as Kafka Streams computes the records that it could not send again.
-    let mut of_producers = Counts::default();
-    let mut aborted = 0;
-    let mut deleted_unread = 0;
-    for (_, cluster) in world.sides() {
-        let ledger = ledger(cluster);
-        counts += ledger.records().counts(|_| true);
-        of_producers += ledger.records().counts(|stream| tracker.is_simulated_producer(&stream.producer));
-        aborted += ledger.records().newest_first().filter(|(_, entry)| entry.is_aborted).count() as u64;
-        deleted_unread += ledger.all_group_counts().map(|counts| counts.deleted_unread).sum::<u64>();
-    }
+    let Totals { counts, of_producers, aborted, deleted_unread } = Totals::of(world, tracker);
     let pause_at = |at| world.sides().map(|(_, it)| ledger(it).longest_write_pause(at)).max().unwrap_or_default();
     let write_pause = pause_at(world.now());
     let is_waiting = write_pause > usual_wait && pause_at(world.now() + SAMPLE_INTERVAL) > write_pause;
@@ -155,6 +144,31 @@ pub(super) fn read(
     ];
     subjects.extend(remarks.into_iter().filter(|(_, applies, _)| *applies).map(|(measure, _, text)| (measure, text)));
     (Measure::ALL.iter().map(figure).collect(), subjects)
+}
+
+/// The sums of the ledgers of both clusters.
+#[derive(Default)]
+struct Totals {
+    counts: Counts,
+    /// Without applications such as Kafka Streams, which compute the records that they could not send again.
+    of_producers: Counts,
+    aborted: u64,
+    deleted_unread: u64,
+}
+
+impl Totals {
+    fn of(world: &World, tracker: &Tracker) -> Self {
+        let mut totals = Self::default();
+        for (_, cluster) in world.sides() {
+            let records = ledger(cluster).records();
+            totals.counts += records.counts(|_| true);
+            totals.of_producers += records.counts(|stream| tracker.is_simulated_producer(&stream.producer));
+            totals.aborted += records.newest_first().filter(|(_, entry)| entry.is_aborted).count() as u64;
+            totals.deleted_unread +=
+                ledger(cluster).all_group_counts().map(|counts| counts.deleted_unread).sum::<u64>();
+        }
+        totals
+    }
 }
 
 /// The highest value that a group has for each measure of groups, with the name of that group.
