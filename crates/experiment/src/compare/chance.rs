@@ -1,5 +1,5 @@
-//! What the seed of a run decides, beside the randomness of its world. All of it is chance in a real cluster too, so
-//! the range of the runs shows how much a figure depends on luck.
+//! Draws the placement, the order of joins and the timing of a run from its seed. These are random in a real cluster
+//! too, so the range of the runs shows how much a figure depends on chance.
 
 use shore_base::{Duration, Random};
 use shore_sim::{Action, AddressedAction, AdminAction, ClientSpec, LinkEnd, World, ZoneAction};

@@ -14,7 +14,7 @@ use crate::report::{Line, Plot};
 use crate::scenario::{PRODUCERS_START, Scenario};
 
 const MAX_POINTS: u64 = 240;
-/// A lower lag is that of the records on their way.
+/// The records in flight can cause a lag up to this, which is not worth a chart.
 const USUAL_LAG: u64 = 100;
 
 /// A figure over time, from the start of the producers.

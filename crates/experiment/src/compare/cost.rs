@@ -21,7 +21,7 @@ pub enum Limits {
     CommandLine,
 }
 
-/// What one run of a variant needs.
+/// The estimated size and duration of one run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Cost {
     pub records: u64,

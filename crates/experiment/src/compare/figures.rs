@@ -23,7 +23,7 @@ const FIRST_SECONDS: usize = 10;
 /// The records that are on their way at the end.
 #[derive(Default)]
 struct Backlog {
-    /// Of the group that is furthest behind, with its name.
+    /// The lag and the name of the group that is furthest behind.
     lag: (u64, Rc<str>),
     oldest_unread: (Duration, Rc<str>),
     /// The records without a result in their producers.
@@ -150,7 +150,7 @@ pub(super) fn read(
 #[derive(Default)]
 struct Totals {
     counts: Counts,
-    /// Without applications such as Kafka Streams, which compute the records that they could not send again.
+    /// Only the records of simulated producers. If an output of Kafka Streams fails, the application computes it again.
     of_producers: Counts,
     aborted: u64,
     deleted_unread: u64,
@@ -297,7 +297,7 @@ pub(super) fn first_sent_at(
     Some(other.record_at(source, partition, original)?.1.sent_at)
 }
 
-/// The time in which the records were sent that exist only in the cluster that has failed.
+/// The time between the sends of the oldest and the newest record that a failover has left uncopied.
 fn lost_time(world: &World) -> Duration {
     let Some((from, _)) = world.failover().filter(|(from, _)| world.side(*from).newest_broker().is_none()) else {
         return Duration::ZERO;

@@ -79,7 +79,7 @@ measures! {
     NetworkBytes: "network", Bytes, "Bytes on the network";
     /// In bytes per second.
     ZoneRate: "zones.rate", Bytes, "Traffic between zones";
-    /// Until it is priced, a run has the same value as for the traffic.
+    /// A run stores the bytes per second, and [`super::RunResult::priced_figure`] turns them into cents.
     ZoneCost: "zones.cost", Dollars, "Monthly cost between zones";
 }
 

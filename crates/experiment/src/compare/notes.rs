@@ -13,6 +13,9 @@ const CHANCE: &str = "The runs of a variant differ in the placement of partition
     and in the phase of the steps against Kafka's timers.";
 const OVERLAP: &str = "Where the ranges of variants overlap, these runs show no difference between them.";
 
+/// With less stored data, the bursts that a throttle allows distort the recovery time.
+const MIN_REPRESENTATIVE_BYTES: u64 = 100_000_000;
+
 /// The note that each row needs.
 const ROW_NOTES: [(Measure, &str); 7] = [
     (
@@ -49,8 +52,7 @@ const ROW_NOTES: [(Measure, &str); 7] = [
 impl Comparison {
     /// The notes for a table with these rows.
     pub(super) fn notes(&self, rows: &[Measure]) -> Vec<String> {
-        let scenarios = (0..self.played_variants().len()).filter_map(|variant| self.scenario_of(variant).ok());
-        let set_ups: Vec<SetUp> = scenarios.map(|scenario| scenario.set_up).collect();
+        let set_ups: Vec<SetUp> = self.valid_scenarios().map(|scenario| scenario.set_up).collect();
         let mut notes = Vec::new();
         if self.runs > 1 {
             notes.push(CHANCE.to_owned());
@@ -76,7 +78,7 @@ impl Comparison {
         notes
     }
 
-    /// What the table itself cannot show, and a reader must not miss.
+    /// The caveats that the page always shows below the table. The notes are folded.
     pub fn warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();
         let crowded = self.scenario.set_up.topics_in_too_few_zones();
@@ -87,15 +89,14 @@ impl Comparison {
                 shore_view::text::shorten(&crowded.join(", "), 80)
             ));
         }
-        let scenarios = (0..self.played_variants().len()).filter_map(|variant| self.scenario_of(variant).ok());
-        let copying = scenarios.filter(Scenario::moves_data);
+        let copying = self.valid_scenarios().filter(Scenario::moves_data);
         let (throttled, unthrottled): (Vec<_>, Vec<_>) =
             copying.partition(|it| it.to_string().contains("throttled.rate"));
         if !unthrottled.is_empty() {
             warnings
                 .push("The links have no limit, so without a throttle replicas catch up faster than real ones.".into());
         }
-        if throttled.iter().any(|scenario| scenario.stored_bytes < 100_000_000) {
+        if throttled.iter().any(|scenario| scenario.stored_bytes < MIN_REPRESENTATIVE_BYTES) {
             warnings
                 .push("A throttle lets bursts of some MB pass. Store 100 MB or more before you extrapolate.".into());
         }
@@ -103,6 +104,10 @@ impl Comparison {
             warnings.push("One run has no range, so a difference can be chance.".to_owned());
         }
         warnings
+    }
+
+    fn valid_scenarios(&self) -> impl Iterator<Item = Scenario> {
+        (0..self.played_variants().len()).filter_map(|variant| self.scenario_of(variant).ok())
     }
 
     /// A search lists only the timeouts that all its variants have.
@@ -134,7 +139,8 @@ pub(crate) fn timeouts_note(timeouts: &[String]) -> String {
 }
 
 impl SetUp {
-    /// Kafka does not move replicas when brokers get racks, and such a topic loses more with a zone than people expect.
+    /// The topics with a partition that has several replicas in one zone and none in another. That is usual after
+    /// brokers have got racks, because Kafka does not move existing replicas.
     fn topics_in_too_few_zones(&self) -> Vec<&str> {
         let rack_of = |broker: &i32| {
             self.actions.iter().find_map(|action| match action {

@@ -22,7 +22,7 @@ pub struct Results {
 /// One measure, with a cell for each variant. A variant without a finished run has none.
 pub struct Row {
     pub measure: Measure,
-    /// What the label does not say about these values, such as their group or their scale. Can be empty.
+    /// A qualifier for the label, such as the name of the group or the scale. Can be empty.
     pub detail: String,
     pub cells: Vec<Option<Cell>>,
 }
@@ -354,7 +354,7 @@ impl Entry {
 }
 
 impl Cell {
-    /// Whether all its runs are below those of another cell. A lower bound can be below nothing.
+    /// Whether all its runs are below those of another cell. A lower bound can still grow, so it is never below.
     fn is_below(&self, other: &Self) -> bool {
         let highest = self.range.as_ref().map_or(&self.median, |(_, highest)| highest);
         let lowest = other.range.as_ref().map_or(&other.median, |(lowest, _)| lowest);

@@ -39,7 +39,8 @@ pub(super) struct Tracker<'a> {
     longest_downtime: (Duration, String),
     /// The first and the last sample in which some replica was out of sync.
     pub out_of_sync: Option<(Instant, Instant)>,
-    /// Of the partitions with a replica that was out of sync, or else of all.
+    /// Whether a partition was fully replicated, and its ISR size. This is the minimum of all such pairs, so that a
+    /// healthy topic with one replica does not hide an under-replicated one.
     pub smallest_isr: Option<(bool, usize)>,
     /// The replicas of each broker of the first cluster.
     pub projections: Vec<Vec<Projection>>,
@@ -73,7 +74,7 @@ pub(super) struct Second {
     pub under_replicated: u32,
     /// The lag of each group. Only for a second in which some partition is not read, because the ledger has the others.
     lags: Vec<(Rc<str>, i64)>,
-    /// By broker of the first cluster.
+    /// The disk usage of each broker of the first cluster.
     pub disk_bytes: Vec<u64>,
 }
 
@@ -194,7 +195,8 @@ impl<'a> Tracker<'a> {
         self.seconds.last().expect("a scenario ends after the start of its producers")
     }
 
-    /// The ledger knows no lag while a partition has no consumer, and no commit or no coordinator. Its records wait nevertheless.
+    /// The ledger's lags, and those that it lacks: it has no lag for a partition without a consumer, unless a running
+    /// coordinator has a committed offset for it.
     pub fn lags(&self, cluster: &World, side: Side) -> Vec<Lag> {
         let ledger = ledger(cluster);
         let mut lags = ledger.lags_of_readers(cluster);

@@ -8,7 +8,7 @@ use shore_lesson::challenge::{Change, RunReport};
 
 use super::Solution;
 
-/// What the runs are of.
+/// The test or the comparison whose runs a worker plays.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Job {
     Test {

@@ -314,7 +314,7 @@ impl CompareEntry {
         if is_valid { self.charts.clone() } else { self.results.default_charts(played) }
     }
 
-    /// What the project stores.
+    /// Encodes the comparison and its results for the project's store.
     pub fn to_saved(&self, selection: ComparisonSelection) -> SavedComparison {
         let encode_results = |played: &Rc<Comparison>| {
             encode::<SavedResults>(&(self.played_version, played.to_string().into(), Results::clone(&self.results)))

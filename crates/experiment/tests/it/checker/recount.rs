@@ -87,7 +87,7 @@ struct Count {
     recovery: Duration,
     smallest_isr: Option<usize>,
     network_bytes: u64,
-    /// Of each partition, in the first 5 s.
+    /// The bytes appended to each partition in the first 5 s.
     steady_bytes: BTreeMap<i32, u64>,
 }
 
